@@ -35,7 +35,7 @@ struct RedisSettings {
 struct LibvirtSettings {
   std::int64_t control_calls = 4;  ///< most short calls at a time; they have their own threads
   reactor::Duration call_timeout{10'000};
-  reactor::Duration reconnect_longest{10'000};
+  reactor::Duration max_reconnect_pause{10'000};
   /// The folder with the controller's certificate. Empty: libvirt looks in its usual places.
   std::string pki_path{};
   std::set<actors::HostId> migration_tls{};  ///< migrations between two of these are encrypted
@@ -109,13 +109,13 @@ struct AmtSettings {
 using WakeMethodSettings =
     std::variant<ExecSettings, WolSettings, IpmiSettings, RedfishSettings, AmtSettings>;
 
-inline std::string_view kind_of(const WakeMethodSettings& way) {
-  return std::visit([](const auto& settings) { return settings.kKind; }, way);
+inline std::string_view kind_of(const WakeMethodSettings& method) {
+  return std::visit([](const auto& settings) { return settings.kKind; }, method);
 }
 
 /// True if this method can read the power state.
-inline bool reads(const WakeMethodSettings& way) {
-  return std::visit([](const auto& settings) { return settings.kReads; }, way);
+inline bool reads(const WakeMethodSettings& method) {
+  return std::visit([](const auto& settings) { return settings.kReads; }, method);
 }
 
 /// How one host is woken, and how its power state is read.

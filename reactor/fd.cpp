@@ -30,7 +30,7 @@ std::string why_not_secret(const std::string& path, const struct stat& info, mod
 
 // Uses system calls, because a stream would allocate a buffer for each file, and an agent reads 50
 // files a second.
-Result<std::string> read_file(const std::string& path, std::size_t most_bytes) {
+Result<std::string> read_file(const std::string& path, std::size_t max_bytes) {
   const auto failed = [] {
     const Errc code = errno == ENOENT ? Errc::unreachable : Errc::refused;
     return Error{code, std::string{"cannot be read: "} + std::strerror(errno)};
@@ -39,17 +39,17 @@ Result<std::string> read_file(const std::string& path, std::size_t most_bytes) {
   if (file.get() < 0) return failed();
   std::string text;
   std::array<char, 4'096> part;
-  while (text.size() <= most_bytes) {
+  while (text.size() <= max_bytes) {
     const ssize_t size = read(file.get(), part.data(), part.size());
     if (size == 0) return text;
     if (size < 0 && errno != EINTR) return failed();
     if (size > 0) text.append(part.data(), static_cast<std::size_t>(size));
   }
-  return Error{Errc::refused, "has more than " + std::to_string(most_bytes) + " bytes"};
+  return Error{Errc::refused, "has more than " + std::to_string(max_bytes) + " bytes"};
 }
 
 Result<SecretFile> read_secret_file(const std::string& path, mode_t forbidden,
-                                    std::size_t most_bytes) {
+                                    std::size_t max_bytes) {
   const auto failed = [](const std::string& tried) {
     if (errno == EACCES)
       return Error{Errc::unreachable,
@@ -63,7 +63,7 @@ Result<SecretFile> read_secret_file(const std::string& path, mode_t forbidden,
   if (file.get() < 0 || fstat(file.get(), &info) != 0) return failed("open");
   if (const auto why = why_not_secret(path, info, forbidden); !why.empty())
     return Error{Errc::refused, why};
-  std::string text(most_bytes, '\0');
+  std::string text(max_bytes, '\0');
   const ssize_t size = read(file.get(), text.data(), text.size());
   if (size < 0) return failed("read");
   return SecretFile{text.substr(0, static_cast<std::size_t>(size)), info.st_uid};

@@ -29,11 +29,11 @@ class Fd {
 };
 
 /// Reads a whole file. Errors: unreachable (there is no such file), refused (it cannot be read, or
-/// has more than `most_bytes`). The error text does not name the file.
-Result<std::string> read_file(const std::string& path, std::size_t most_bytes = 1 << 20);
+/// has more than `max_bytes`). The error text does not name the file.
+Result<std::string> read_file(const std::string& path, std::size_t max_bytes = 1 << 20);
 
 struct SecretFile {
-  std::string text;  ///< the file's content, cut after `most_bytes`
+  std::string text;  ///< the file's content, cut after `max_bytes`
   uid_t owner;
 };
 
@@ -41,6 +41,6 @@ struct SecretFile {
 /// Errors: unreachable (it cannot be opened or read), refused. Their text says what to do, and has
 /// neither the file's name nor its content.
 Result<SecretFile> read_secret_file(const std::string& path, mode_t forbidden,
-                                    std::size_t most_bytes);
+                                    std::size_t max_bytes);
 
 }  // namespace reactor

@@ -4,8 +4,8 @@
 
 namespace reactor {
 
-ThreadPool::ThreadPool(Scheduler& loop, std::size_t threads, std::size_t most_waiting)
-    : loop_(loop), most_threads_(threads), most_waiting_(most_waiting) {
+ThreadPool::ThreadPool(Scheduler& loop, std::size_t threads, std::size_t max_waiting)
+    : loop_(loop), max_threads_(threads), max_waiting_(max_waiting) {
   threads_.emplace_back([this] { serve(); });
 }
 
@@ -24,9 +24,9 @@ bool ThreadPool::enqueue(Call call) {
   {
     const std::lock_guard lock{mutex_};
     // Idle threads add to the limit, because they may not have taken their calls yet.
-    if (ending_ || waiting_.size() + at_work_ >= most_waiting_ + most_threads_) return false;
+    if (ending_ || waiting_.size() + at_work_ >= max_waiting_ + max_threads_) return false;
     waiting_.push_back(std::move(call));
-    if (threads_.size() < std::min(waiting_.size() + at_work_, most_threads_)) add_thread();
+    if (threads_.size() < std::min(waiting_.size() + at_work_, max_threads_)) add_thread();
   }
   changed_.notify_one();
   return true;

@@ -20,7 +20,7 @@ namespace reactor {
 class ThreadPool {
  public:
   /// Starts up to `threads` threads, when calls need them.
-  ThreadPool(Scheduler& loop, std::size_t threads, std::size_t most_waiting);
+  ThreadPool(Scheduler& loop, std::size_t threads, std::size_t max_waiting);
   /// Waits for the work that has begun; work still waiting is dropped and its `done` never runs.
   ~ThreadPool();
   ThreadPool(const ThreadPool&) = delete;
@@ -43,7 +43,7 @@ class ThreadPool {
   void serve();
 
   Scheduler& loop_;
-  std::size_t most_threads_, most_waiting_;
+  std::size_t max_threads_, max_waiting_;
   std::mutex mutex_;
   std::condition_variable changed_;
   std::deque<Call> waiting_;  ///< under mutex_

@@ -131,7 +131,7 @@ void append(std::string& out, std::int64_t value) {
 bool read(const JsonValue& in, std::int64_t& value) {
   if (in.type != JsonValue::integer) return false;
   const auto parsed = std::from_chars(in.body.data(), in.body.data() + in.body.size(), value);
-  return parsed.ec == std::errc{} && -kMostAmount <= value && value <= kMostAmount;
+  return parsed.ec == std::errc{} && -kMaxAmount <= value && value <= kMaxAmount;
 }
 
 bool read(const JsonValue& in, bool& value) {

@@ -61,8 +61,8 @@ std::size_t utf8_length(std::string_view text) {
   return first >= 0xF1 && first <= 0xF3 ? 4 : 0;
 }
 
-std::string clean(std::string_view text, std::size_t most) {
-  if (text.size() <= most && std::ranges::all_of(text, is_plain)) return std::string{text};
+std::string clean(std::string_view text, std::size_t max) {
+  if (text.size() <= max && std::ranges::all_of(text, is_plain)) return std::string{text};
   constexpr std::string_view kMore = "...";
   std::string out;
   std::size_t cut = 0;  // where "..." would still fit
@@ -70,17 +70,17 @@ std::string clean(std::string_view text, std::size_t most) {
     const std::size_t length = utf8_length(text);
     const std::string next =
         length == 0 ? fmt::format("\\x{:02x}", byte_of(text, 0)) : shown(text.substr(0, length));
-    if (out.size() + next.size() > most) return out.substr(0, cut).append(kMore);
+    if (out.size() + next.size() > max) return out.substr(0, cut).append(kMore);
     out += next;
-    if (out.size() + kMore.size() <= most) cut = out.size();
+    if (out.size() + kMore.size() <= max) cut = out.size();
     text.remove_prefix(std::max<std::size_t>(length, 1));
   }
   return out;
 }
 
 std::string in_quotes(std::string_view text) {
-  constexpr std::size_t kLongest = 700;  // the whole message is cut, too, and must keep both quotes
-  std::string out = clean(text, kLongest);
+  constexpr std::size_t kMax = 700;  // the whole message is cut, too, and must keep both quotes
+  std::string out = clean(text, kMax);
   std::ranges::replace(out, '"', '\'');
   return '"' + out + '"';
 }
@@ -115,13 +115,12 @@ std::string vm_word(std::string_view name, const VmId& vm) {
   return is_safe ? std::string{name} : vm.text();
 }
 
-std::optional<std::int64_t> to_number(std::string_view text, std::int64_t least,
-                                      std::int64_t most) {
+std::optional<std::int64_t> to_number(std::string_view text, std::int64_t min, std::int64_t max) {
   std::int64_t number = 0;
   const char* end = text.data() + text.size();
   const auto [stop, error] = std::from_chars(text.data(), end, number);
   const bool is_number = error == std::errc{} && stop == end && text.front() != '-';
-  return is_number && number >= least && number <= most ? std::optional{number} : std::nullopt;
+  return is_number && number >= min && number <= max ? std::optional{number} : std::nullopt;
 }
 
 // Counts keys by the colons outside of strings, and values by the commas and opening brackets. A
@@ -129,7 +128,7 @@ std::optional<std::int64_t> to_number(std::string_view text, std::int64_t least,
 // Control characters count as values, too, because the parser formats each one for its error text.
 // `copies` assumes the worst case: each new key makes the parser copy the object's earlier values.
 bool is_small_json(std::string_view text) {
-  constexpr std::size_t kDeepest = 8, kMostKeys = 100, kMostValues = 100'000, kMostCopies = 200'000;
+  constexpr std::size_t kDeepest = 8, kMaxKeys = 100, kMaxValues = 100'000, kMaxCopies = 200'000;
   struct Level {
     std::size_t keys = 0, values_before = 0;
   };
@@ -148,9 +147,9 @@ bool is_small_json(std::string_view text) {
     if ((c == '}' || c == ']') && depth > 0) --depth;
     if (c == ',' || static_cast<unsigned char>(c) < ' ') ++values;
     if (c == ':') copies += values - levels[depth].values_before;
-    if (c == ':' && ++levels[depth].keys > kMostKeys) return false;
+    if (c == ':' && ++levels[depth].keys > kMaxKeys) return false;
   }
-  return values <= kMostValues && copies <= kMostCopies;
+  return values <= kMaxValues && copies <= kMaxCopies;
 }
 
 }  // namespace actors

@@ -18,9 +18,9 @@ namespace actors {
 std::size_t utf8_length(std::string_view text);
 
 /// Makes a text safe to show. Control characters, escape sequences, direction marks and invalid
-/// UTF-8 are escaped ("\x1b", "\u202e"). Line ends become spaces. The result is cut after `most`
+/// UTF-8 are escaped ("\x1b", "\u202e"). Line ends become spaces. The result is cut after `max`
 /// bytes. Cleaning a clean text changes nothing.
-std::string clean(std::string_view text, std::size_t most = 1'000);
+std::string clean(std::string_view text, std::size_t max = 1'000);
 
 /// Cleans a VM's name and cuts it after 255 bytes, because each tail line repeats it. A real name
 /// is also a file name, so it always fits.
@@ -43,9 +43,9 @@ std::string shell_word(std::string_view text);
 std::string vm_word(std::string_view name, const VmId& vm);
 
 /// Parses a decimal number without a sign. None: the text contains anything else, or the number is
-/// not between `least` and `most`.
-std::optional<std::int64_t> to_number(std::string_view text, std::int64_t least = 0,
-                                      std::int64_t most = std::numeric_limits<std::int64_t>::max());
+/// not between `min` and `max`.
+std::optional<std::int64_t> to_number(std::string_view text, std::int64_t min = 0,
+                                      std::int64_t max = std::numeric_limits<std::int64_t>::max());
 
 /// True if the JSON has few keys in each object, is not deep, and has not too many values. Check
 /// this before you parse. For each new key of an object, the parser compares all earlier keys, and

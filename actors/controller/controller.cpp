@@ -17,7 +17,7 @@ using reactor::Unit;
 
 namespace {
 
-constexpr std::size_t kLongestBacklog = 64 << 20;
+constexpr std::size_t kMaxBacklogBytes = 64 << 20;
 
 template <class T>
 std::optional<input::Failure> failure_of(const Result<T>& result) {
@@ -142,7 +142,7 @@ void Controller::keep_for_later(ports::JournalFields fields) {
   for (const auto& [name, text] : fields)
     backlog_length_ += name.size() + text.size();
   backlog_.push_back(std::move(fields));
-  if (backlog_length_ <= kLongestBacklog) return;
+  if (backlog_length_ <= kMaxBacklogBytes) return;
   lost_entries_ = true;
   backlog_length_ = 0;
   backlog_ = {};

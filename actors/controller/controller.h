@@ -141,7 +141,7 @@ class Controller final : public ports::HypervisorListener, public ports::StoreLi
   bool winding_down_ = false;
   bool lost_entries_ = false;                  ///< the backlog grew too long, and was dropped
   std::vector<ports::JournalFields> backlog_;  ///< journal entries that wait to be written
-  std::size_t backlog_length_ = 0;             ///< in bytes; at most kLongestBacklog
+  std::size_t backlog_length_ = 0;             ///< in bytes; at most kMaxBacklogBytes
   reactor::Instant next_state_{}, next_clock_{};
 };
 

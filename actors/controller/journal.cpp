@@ -14,7 +14,7 @@ using reactor::Result;
 
 namespace {
 
-constexpr std::size_t kMostIdle = 600;  // one minute of ticks
+constexpr std::size_t kMaxIdle = 600;  // one minute of ticks
 
 /// Reads the fields of an entry, and remembers the first wrong one.
 class FieldReader {
@@ -126,7 +126,7 @@ std::optional<JournalEntry> Journal::turn(reactor::Instant now, Duration wall,
                                           std::vector<Input> inputs, const Turn& turn) {
   ++turn_;
   const bool idle = only_tick(inputs) && turn.changes.empty() && turn.effects.empty();
-  if (idle && idle_.size() < kMostIdle) {
+  if (idle && idle_.size() < kMaxIdle) {
     idle_.push_back(now);
     return std::nullopt;
   }

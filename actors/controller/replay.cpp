@@ -11,8 +11,8 @@ namespace {
 template <class T>
 std::optional<Difference> compare(std::int64_t turn, const char* what,
                                   const std::vector<T>& journal, const std::vector<T>& replay) {
-  const std::size_t most = std::max(journal.size(), replay.size());
-  for (std::size_t i = 0; i < most; ++i) {
+  const std::size_t max = std::max(journal.size(), replay.size());
+  for (std::size_t i = 0; i < max; ++i) {
     const std::string there = i < journal.size() ? json_text(journal[i]) : "nothing";
     const std::string here = i < replay.size() ? json_text(replay[i]) : "nothing";
     if (there != here)

@@ -72,13 +72,13 @@ Result<Writes> save_snapshots(const Rows& sources, const HostId& source, const V
                               const VmSnapshots& snapshots) {
   const bool only_flag =
       snapshots.size() == 1 && snapshots[0].kind == ports::SnapshotKind::autostart;
-  const int most = only_flag ? 256 : 16;
+  const int max = only_flag ? 256 : 16;
   const std::string key = vm.text(), text = json_text(snapshots);
-  if (text.size() > kMostSnapshotBytes) return Error{Errc::refused, kTooManySnapshots};
+  if (text.size() > kMaxSnapshotBytes) return Error{Errc::refused, kTooManySnapshots};
   const auto other = [&](const auto& row) { return row.first != key && row.second == source.text; };
-  if (std::ranges::count_if(sources, other) < most)
+  if (std::ranges::count_if(sources, other) < max)
     return Writes{{Table::snapshots, key, text}, {Table::snapshot_sources, key, source.text}};
-  return Error{Errc::refused, "Redis still holds the snapshots of " + std::to_string(most) +
+  return Error{Errc::refused, "Redis still holds the snapshots of " + std::to_string(max) +
                                   " other VMs of this host; see docs/failures.md"};
 }
 

@@ -10,15 +10,15 @@ namespace actors {
 
 namespace {
 
-constexpr std::int64_t kMostMilliwatts = 1'000'000'000;
-constexpr Duration kLongestGap{600'000};
+constexpr std::int64_t kMaxMilliwatts = 1'000'000'000;
+constexpr Duration kMaxGap{600'000};
 constexpr std::int64_t kHalfMicrojoulesPerMillijoule = 2'000;
 constexpr std::int64_t kMicrojoulesPerMillijoule = 1'000;
 // Prevents overflow: the millijoules of 10 min at 1 MW, times this weight, stay below 2^63.
-constexpr std::int64_t kMostWeight = 10'000'000;
+constexpr std::int64_t kMaxWeight = 10'000'000;
 
 std::int64_t part_of(std::int64_t mj, std::int64_t milliwatts, Duration time) {
-  const std::int64_t capped = std::clamp(milliwatts, std::int64_t{0}, kMostMilliwatts);
+  const std::int64_t capped = std::clamp(milliwatts, std::int64_t{0}, kMaxMilliwatts);
   return std::min(mj, capped * time.count() / kMicrojoulesPerMillijoule);
 }
 
@@ -36,11 +36,11 @@ Energy& Energy::operator+=(const Energy& other) {
 }
 
 Account::Account(Duration longest_gap) : longest_gap_(longest_gap) {
-  INVARIANT(longest_gap > Duration{0} && longest_gap <= kLongestGap);
+  INVARIANT(longest_gap > Duration{0} && longest_gap <= kMaxGap);
 }
 
 bool Account::book(reactor::Instant t, std::int64_t milliwatts, const Doing& doing) {
-  if (milliwatts < 0 || milliwatts > kMostMilliwatts || (read_ && t <= t_)) return false;
+  if (milliwatts < 0 || milliwatts > kMaxMilliwatts || (read_ && t <= t_)) return false;
   const Duration time = t - t_;
   if (read_ && time <= longest_gap_) {
     energy_.covered += time;
@@ -76,7 +76,7 @@ void Account::share_out(std::int64_t mj, const Doing& doing) {
   for (const VmShare& share : doing.vms)
     sum += share.cpu.count;
   if (sum <= 0) return add(Cause::idle, mj);
-  const std::int64_t scale = sum / kMostWeight + 1;
+  const std::int64_t scale = sum / kMaxWeight + 1;
   std::int64_t total = doing.own.count / scale;
   for (const VmShare& share : doing.vms)
     total += share.cpu.count / scale;

@@ -7,7 +7,7 @@ namespace actors {
 namespace {
 
 constexpr std::int64_t kSlotsOfHalfHour = kSlotsOfHour / 2;
-constexpr std::size_t kHalfHoursOfDay = 48, kMostHalfHours = 8 * kHalfHoursOfDay;
+constexpr std::size_t kHalfHoursOfDay = 48, kMaxHalfHours = 8 * kHalfHoursOfDay;
 
 // The load of each character. Each step adds an eighth, up to about 300 cores.
 constexpr char kIdle = '#', kHighest = '~';
@@ -17,7 +17,7 @@ constexpr auto kLoads = [] {
     out[code] = out[code - 1] * 9 / 8 + 1;
   return out;
 }();
-constexpr std::int64_t kMostMcores = kLoads[kHighest];
+constexpr std::int64_t kMaxMcores = kLoads[kHighest];
 
 std::int32_t load_of(char code) {
   return kLoads[static_cast<unsigned char>(code)];
@@ -28,9 +28,9 @@ char code_of(std::int64_t load) {
   return static_cast<char>(above - kLoads.data() - (*above - load > load - above[-1] ? 1 : 0));
 }
 
-void append(std::string& loads, std::int64_t count, char code, std::size_t most) {
-  loads.append(std::min(static_cast<std::size_t>(count), most), code);
-  if (loads.size() > most) loads.erase(0, loads.size() - most);
+void append(std::string& loads, std::int64_t count, char code, std::size_t max) {
+  loads.append(std::min(static_cast<std::size_t>(count), max), code);
+  if (loads.size() > max) loads.erase(0, loads.size() - max);
 }
 
 // The highest average of five minutes. The average of the whole half hour would hide a short job.
@@ -50,7 +50,7 @@ std::int64_t busiest_of_half_hour(std::string_view loads, std::int64_t last_slot
 }  // namespace
 
 void LoadHistory::add(std::int64_t slot, Mcores load) {
-  load.count = std::clamp<std::int64_t>(load.count, 0, kMostMcores);
+  load.count = std::clamp<std::int64_t>(load.count, 0, kMaxMcores);
   const bool follows = slot == slot_ + 1;
   if (!recent_.empty()) skip_to(slot);
   slot_ = slot;
@@ -66,8 +66,8 @@ void LoadHistory::skip_to(std::int64_t slot) {
   append(recent_, std::max<std::int64_t>(slot - slot_ - 1, 0), kIdle, kRecentSlots);
   if (passed == 0) return;
   if (passed > 0) {
-    append(half_hours_, 1, code_of(busiest), kMostHalfHours);
-    append(half_hours_, passed - 1, kIdle, kMostHalfHours);
+    append(half_hours_, 1, code_of(busiest), kMaxHalfHours);
+    append(half_hours_, passed - 1, kIdle, kMaxHalfHours);
   } else {
     half_hours_.erase(half_hours_.size() -
                       std::min(static_cast<std::size_t>(-passed), half_hours_.size()));
@@ -139,12 +139,12 @@ void LoadHistory::add_to(std::span<std::int32_t> series, std::int64_t last) cons
 }
 
 bool LoadHistory::is_valid() const {
-  const auto within = [](std::int64_t value, std::int64_t most) {
-    return value >= 0 && value <= most;
+  const auto within = [](std::int64_t value, std::int64_t max) {
+    return value >= 0 && value <= max;
   };
-  return recent_.size() <= kRecentSlots && half_hours_.size() <= kMostHalfHours &&
-         within(slot_, INT32_MAX) && within(usual_ucores_, kMostMcores * kUcoresPerMcore) &&
-         within(variance_, kMostMcores * kMostMcores) && within(rise_.count, kMostMcores);
+  return recent_.size() <= kRecentSlots && half_hours_.size() <= kMaxHalfHours &&
+         within(slot_, INT32_MAX) && within(usual_ucores_, kMaxMcores * kUcoresPerMcore) &&
+         within(variance_, kMaxMcores * kMaxMcores) && within(rise_.count, kMaxMcores);
 }
 
 }  // namespace actors

@@ -19,21 +19,21 @@ bool promises(RequestState state) {
 }  // namespace
 
 AdmissionLimits limits_for(Motive motive, AdmissionLimits limits) {
-  if (motive == Motive::exchange) limits.most.cpu = {INT64_MAX};
+  if (motive == Motive::exchange) limits.max.cpu = {INT64_MAX};
   return limits;
 }
 
 AdmissionChanges Admission::on(reactor::Instant now, const AdmissionLimits& limits,
                                const AdmissionEvent& event) {
-  Turn turn{now, limits};
-  std::visit([&](const auto& known) { take(known, turn); }, event);
-  expire(turn);
-  serve(turn);
+  Context context{now, limits};
+  std::visit([&](const auto& known) { take(known, context); }, event);
+  expire(context);
+  serve(context);
   std::erase_if(requests_, [](const Request& request) { return request.state == closed; });
-  return std::move(turn.out);
+  return std::move(context.out);
 }
 
-void Admission::take(const Measured& event, Turn& turn) {
+void Admission::take(const Measured& event, Context& context) {
   used_cpu_ = event.used ? std::optional{event.used->cpu} : std::nullopt;
   if (event.used) used_memory_ = event.used->memory;
   vms_ = event.vms;
@@ -44,104 +44,108 @@ void Admission::take(const Measured& event, Turn& turn) {
     Request* request = find(newcomer.vm);
     if (!request || request->state != settling) continue;
     request->measured = newcomer.measured;
-    if (newcomer.full) change(*request, closed, why(window_full), turn);
+    if (newcomer.full) change(*request, closed, why(window_full), context);
   }
 }
 
 // If a VM asks again, its first request stays and gets the answer.
-void Admission::take(const Asked& event, Turn&) {
+void Admission::take(const Asked& event, Context&) {
   if (find(event.vm)) return;
   requests_.push_back(
       {event.vm, event.need.cpu, {}, event.need.memory, event.motive, event.why, asked});
 }
 
-void Admission::take(const FoundComing& event, Turn&) {
+void Admission::take(const FoundComing& event, Context&) {
   std::erase_if(requests_, [&](const Request& request) { return request.vm == event.vm; });
   requests_.push_back({event.vm, event.need.cpu, {}, event.need.memory, Motive::found, {}, moving});
 }
 
 // A running migration continues. Ended gives its ticket back.
-void Admission::take(const Withdrawn& event, Turn& turn) {
+void Admission::take(const Withdrawn& event, Context& context) {
   Request* request = find(event.vm);
-  if (request && request->state != moving) change(*request, closed, why(withdrawn), turn);
+  if (request && request->state != moving) change(*request, closed, why(withdrawn), context);
 }
 
-void Admission::take(const Deferred& event, Turn&) {
+void Admission::take(const Deferred& event, Context&) {
   Request* request = find(event.vm);
   if (!request) return;
   request->deferred = event.waits;
   request->expires_at.reset();
 }
 
-void Admission::take(const Starting& event, Turn& turn) {
+void Admission::take(const Starting& event, Context& context) {
   Request* request = find(event.vm);
   const RequestState state = request ? request->state : closed;
-  if (state == granted) return change(*request, moving, why(migration_started), turn);
-  turn.out.push_back({event.vm, state, state, why(no_ticket), {}});  // it may have expired by now
+  if (state == granted) return change(*request, moving, why(migration_started), context);
+  context.out.push_back(
+      {event.vm, state, state, why(no_ticket), {}});  // it may have expired by now
 }
 
-void Admission::take(const Ended& event, Turn& turn) {
+void Admission::take(const Ended& event, Context& context) {
   Request* request = find(event.vm);
   if (!request || request->state != moving) return;
-  if (!event.arrived) return change(*request, closed, why(not_arrived), turn);
+  if (!event.arrived) return change(*request, closed, why(not_arrived), context);
   used_memory_ = used_memory_ + request->memory;  // until the next Measured, which includes it
   ++vms_;
-  change(*request, settling, why(arrived), turn);
+  change(*request, settling, why(arrived), context);
 }
 
-void Admission::change(Request& request, RequestState to, Reason reason, Turn& turn) {
+void Admission::change(Request& request, RequestState to, Reason reason, Context& context) {
   INVARIANT(request.state != closed && request.state != to);
-  turn.out.push_back({request.vm, request.state, to, std::move(reason), request.motive});
+  context.out.push_back({request.vm, request.state, to, std::move(reason), request.motive});
   request.state = to;  // the only place that sets it
 }
 
-void Admission::expire(Turn& turn) {
+void Admission::expire(Context& context) {
   for (Request& request : requests_) {
     if (request.state != granted) continue;
     if (auto reason = why_closed()) {
-      change(request, closed, *std::move(reason), turn);
+      change(request, closed, *std::move(reason), context);
     } else if (!request.expires_at) {
-      if (awake_ && !request.deferred) request.expires_at = turn.now + turn.limits.ticket_timeout;
-    } else if (turn.now >= *request.expires_at) {
-      change(request, closed, why(ticket_expired, {turn.limits.ticket_timeout.count()}), turn);
+      if (awake_ && !request.deferred)
+        request.expires_at = context.now + context.limits.ticket_timeout;
+    } else if (context.now >= *request.expires_at) {
+      change(request, closed, why(ticket_expired, {context.limits.ticket_timeout.count()}),
+             context);
     }
   }
 }
 
 // In the order of arrival. A VM that does not fit leaves the queue, so that it blocks no other.
-void Admission::serve(Turn& turn) {
+void Admission::serve(Context& context) {
   if (requests_.empty()) return;
-  std::int64_t free = turn.limits.tickets - tickets_out();
+  std::int64_t free = context.limits.tickets - tickets_out();
   const bool refuses_all = why_closed().has_value();
   for (Request& request : requests_) {
     const bool turn_has_come = request.state == RequestState::queued && (free > 0 || refuses_all);
     if (request.state != asked && !turn_has_come) continue;
-    answer(request, turn);
+    answer(request, context);
     if (request.state == granted) --free;
   }
 }
 
-void Admission::answer(Request& request, Turn& turn) {
-  if (auto reason = refusal(limits_for(request.motive, turn.limits), {request.cpu, request.memory}))
-    return change(request, closed, *std::move(reason), turn);
-  if (tickets_out() < turn.limits.tickets) return grant(request, turn);
-  enqueue(request, turn);
+void Admission::answer(Request& request, Context& context) {
+  if (auto reason =
+          refusal(limits_for(request.motive, context.limits), {request.cpu, request.memory}))
+    return change(request, closed, *std::move(reason), context);
+  if (tickets_out() < context.limits.tickets) return grant(request, context);
+  enqueue(request, context);
 }
 
-void Admission::grant(Request& request, Turn& turn) {
-  if (awake_) request.expires_at = turn.now + turn.limits.ticket_timeout;
+void Admission::grant(Request& request, Context& context) {
+  if (awake_) request.expires_at = context.now + context.limits.ticket_timeout;
   Reason reason = request.motive == Motive::idle
                       ? why(ticket_granted, {request.cpu.count, request.memory.count})
                       : request.why;
   reason.clears_at = request.expires_at;
-  change(request, granted, std::move(reason), turn);
+  change(request, granted, std::move(reason), context);
 }
 
-void Admission::enqueue(Request& request, Turn& turn) {
-  if (waiting() < turn.limits.queue_limit)
+void Admission::enqueue(Request& request, Context& context) {
+  if (waiting() < context.limits.queue_limit)
     return change(request, RequestState::queued,
-                  why(tickets_in_use, {tickets_out(), turn.limits.tickets}), turn);
-  change(request, closed, why(queue_full, {waiting(), turn.limits.queue_limit}), turn);
+                  why(tickets_in_use, {tickets_out(), context.limits.tickets}), context);
+  change(request, closed, why(queue_full, {waiting(), context.limits.queue_limit}), context);
 }
 
 std::optional<Reason> Admission::refusal(const AdmissionLimits& limits, const Load& need) const {
@@ -153,16 +157,16 @@ std::optional<Reason> Admission::refusal(const AdmissionLimits& limits, const Lo
 // fit nowhere.
 std::optional<Reason> Admission::misfit(const AdmissionLimits& limits, const Load& need) const {
   const Load promise = promised();
-  const Load& most = limits.most;
+  const Load& max = limits.max;
   const std::int64_t vms = vms_ + tickets_out();
   if (is_taken(limits)) return why(host_taken, {vms, *limits.vms});
   if (!used_cpu_) return why(no_window);
-  if (vms > 0 && *used_cpu_ + promise.cpu + need.cpu > most.cpu)
+  if (vms > 0 && *used_cpu_ + promise.cpu + need.cpu > max.cpu)
     return why(cpu_does_not_fit,
-               {used_cpu_->count, promise.cpu.count, need.cpu.count, most.cpu.count});
-  if (used_memory_ + promise.memory + need.memory > most.memory)
+               {used_cpu_->count, promise.cpu.count, need.cpu.count, max.cpu.count});
+  if (used_memory_ + promise.memory + need.memory > max.memory)
     return why(memory_does_not_fit,
-               {used_memory_.count, promise.memory.count, need.memory.count, most.memory.count});
+               {used_memory_.count, promise.memory.count, need.memory.count, max.memory.count});
   return std::nullopt;
 }
 

@@ -13,12 +13,12 @@ namespace actors {
 struct AdmissionLimits {
   std::int64_t tickets = 1;           ///< how many VMs may move to the host at a time
   std::int64_t queue_limit = 0;       ///< requests that may wait
-  Load most{};                        ///< CPU and memory for all VMs together
+  Load max{};                         ///< CPU and memory for all VMs together
   std::optional<std::int64_t> vms{};  ///< at most so many VMs; none: any number
   Duration ticket_timeout{};          ///< time to start the migration; runs while the host is awake
   static void fields(auto& archive, auto& self) {
     archive("tickets", self.tickets)("queue_limit", self.queue_limit);
-    archive("max_cpu", self.most.cpu)("max_memory", self.most.memory)("vms", self.vms);
+    archive("max_cpu", self.max.cpu)("max_memory", self.max.memory)("vms", self.vms);
     archive("ticket_timeout_ms", self.ticket_timeout);
   }
 };
@@ -137,25 +137,25 @@ class Admission {
     }
   };
 
-  struct Turn {  ///< the data of one call of on()
+  struct Context {  ///< the data of one call of on()
     reactor::Instant now;
     const AdmissionLimits& limits;
     AdmissionChanges out{};
   };
 
-  void take(const Measured& event, Turn& turn);
-  void take(const Asked& event, Turn& turn);
-  void take(const FoundComing& event, Turn& turn);
-  void take(const Withdrawn& event, Turn& turn);
-  void take(const Deferred& event, Turn& turn);
-  void take(const Starting& event, Turn& turn);
-  void take(const Ended& event, Turn& turn);
-  static void change(Request& request, RequestState to, Reason reason, Turn& turn);
-  void expire(Turn& turn);
-  void serve(Turn& turn);
-  void answer(Request& request, Turn& turn);
-  void grant(Request& request, Turn& turn);
-  void enqueue(Request& request, Turn& turn);
+  void take(const Measured& event, Context& context);
+  void take(const Asked& event, Context& context);
+  void take(const FoundComing& event, Context& context);
+  void take(const Withdrawn& event, Context& context);
+  void take(const Deferred& event, Context& context);
+  void take(const Starting& event, Context& context);
+  void take(const Ended& event, Context& context);
+  static void change(Request& request, RequestState to, Reason reason, Context& context);
+  void expire(Context& context);
+  void serve(Context& context);
+  void answer(Request& request, Context& context);
+  void grant(Request& request, Context& context);
+  void enqueue(Request& request, Context& context);
   Reason why(ReasonCode code, std::vector<std::int64_t> values = {}) const;
   std::optional<Reason> why_closed() const;
   std::int64_t count(RequestState state) const;

@@ -13,7 +13,7 @@ namespace {
 constexpr reactor::Duration kRequestsArrive{3'000};
 // The parts of a cloud learn of an uncordon one after the other. On the lab, this took up to 5 s.
 constexpr reactor::Duration kOpensWithin{20'000};
-constexpr std::int64_t kMostUncordons = 4;
+constexpr std::int64_t kMaxUncordons = 4;
 
 }  // namespace
 
@@ -23,7 +23,7 @@ const ports::CloudVm* CloudNode::find(const VmId& vm) const {
 }
 
 bool CloudNode::is_stuck() const {
-  return failures_ >= kMostUncordons;
+  return failures_ >= kMaxUncordons;
 }
 
 std::optional<Reason> CloudNode::why_closed() const {
@@ -73,7 +73,7 @@ std::optional<Reason> CloudNode::call_ended(reactor::Instant now,
   call_ended_ = now;
   const bool is_new = std::exchange(error_, error.value_or("")) != error_;
   if (!error) return Reason{cordon ? ReasonCode::cordoned : ReasonCode::uncordoned};
-  if (!cordon) failures_ = std::min(failures_ + 1, kMostUncordons);
+  if (!cordon) failures_ = std::min(failures_ + 1, kMaxUncordons);
   if (!is_new) return std::nullopt;
   return Reason{.code = cordon ? ReasonCode::cordon_failed : ReasonCode::uncordon_failed,
                 .detail = *std::move(error)};

@@ -19,18 +19,19 @@ Duration pause_after(const ports::HostInfo& info) {
 
 // A sample that contradicts the info makes us read the info again, even if we ignore the sample. A
 // stopped agent sends no samples. If some arrive, another host's agent may have reported the stop.
-bool HostActor::take(const HostTurn& turn, const ports::HostSample& sample, HostLoad& load) {
+bool HostActor::take(const HostContext& context, const ports::HostSample& sample, HostLoad& load) {
   using enum SampleGuard::Verdict;
-  if (sample.boot == record_.boot()) own_sample_at_ = turn.now;
+  if (sample.boot == record_.boot()) own_sample_at_ = context.now;
   const auto fault = [&] {
     return guard_.wrong() ? std::optional{guard_.wrong()->code} : std::nullopt;
   };
   const auto before = fault();
-  const auto verdict = guard_.judge(turn.now, sample, info_ ? info_->cores : std::nullopt);
-  if (fault() != before) tell(turn, SamplesIgnored{guard_.wrong()});
+  const auto verdict = guard_.judge(context.now, sample, info_ ? info_->cores : std::nullopt);
+  if (fault() != before) tell(context, SamplesIgnored{guard_.wrong()});
   if (verdict == anew) load.forget();
-  const bool taken = (verdict == good || verdict == anew) &&
-                     load.take(turn.now, sample, turn.settings, info_ ? info_->capacity : Mcores{});
+  const bool taken =
+      (verdict == good || verdict == anew) &&
+      load.take(context.now, sample, context.settings, info_ ? info_->capacity : Mcores{});
   const bool fits = info_ && info_->boot == sample.boot && info_->revision >= sample.revision &&
                     (info_->state == AgentState::up || state() == HostState::suspending);
   if (!fits && (taken || guard_.wrong())) info_wanted_ = true;
@@ -38,17 +39,17 @@ bool HostActor::take(const HostTurn& turn, const ports::HostSample& sample, Host
 }
 
 // True for a sample of this boot, taken after the agent's last start or resume, and not late.
-bool HostActor::has_fresh_sample(const HostTurn& turn, const HostLoad& load) const {
+bool HostActor::has_fresh_sample(const HostContext& context, const HostLoad& load) const {
   const auto sampled = load.sampled_at();
   return sampled && info_ && info_->state == AgentState::up && info_->boot == load.boot() &&
          load.revision() >= info_->up_since.count() &&
-         turn.now - *sampled < turn.settings.power.unreachable_after;
+         context.now - *sampled < context.settings.power.unreachable_after;
 }
 
-void HostActor::read_info(const HostTurn& turn) {
+void HostActor::read_info(const HostContext& context) {
   constexpr Duration kTimeout{5'000};
-  read_info_at(turn.now + kTimeout);
-  turn.out.ask(effect::ReadInfo{config_.name});
+  read_info_at(context.now + kTimeout);
+  context.out.ask(effect::ReadInfo{config_.name});
 }
 
 void HostActor::read_info_at(Instant when) {
@@ -67,30 +68,30 @@ bool HostActor::is_foreign(const ports::HostInfo& info, Instant now, Instant lea
 
 // A host that was suspended continues its old boot. A new boot means that it lost its memory. Calls
 // to a sleeping host would only hang.
-void HostActor::take(const HostTurn& turn, const ports::HostInfo& info) {
-  if (connected() && is_other_machine(info, record_.machine())) disconnect(turn);
+void HostActor::take(const HostContext& context, const ports::HostInfo& info) {
+  if (connected() && is_other_machine(info, record_.machine())) disconnect(context);
   info_wanted_ = false;
-  read_info_at_ = turn.now + pause_after(info);
+  read_info_at_ = context.now + pause_after(info);
   if (record_.is_dead() && record_.boot() != info.boot) edit_record().set_dead(false);
   if (record_.boot() != info.boot) edit_record().booted(info.boot);
   const bool was_down = state() == HostState::asleep || state() == HostState::waking;
   if (was_down && info_ && info_->boot != info.boot && !profile_.powers_off())
-    report(turn, {ReasonCode::booted_instead});
+    report(context, {ReasonCode::booted_instead});
   const bool first = !std::exchange(info_, info);
   if (record_.is_dead()) info_->vms.clear();  // Redis still has its last report
   const bool could_sleep = may_sleep();
   const ports::SleepMode mode = profile_.mode;
-  update_profile(turn);
-  if (info.facts && (first || profile_.mode != mode)) report_sleep_mode(turn);
+  update_profile(context);
+  if (info.facts && (first || profile_.mode != mode)) report_sleep_mode(context);
   if (could_sleep && !may_sleep())
-    report(turn, {.code = ReasonCode::provides_services, .detail = duties()});
-  info.state == AgentState::down ? disconnect(turn) : connect(turn);
+    report(context, {.code = ReasonCode::provides_services, .detail = duties()});
+  info.state == AgentState::down ? disconnect(context) : connect(context);
 }
 
 // A host without an info is woken, and then its own agent writes a new one.
-void HostActor::distrust_info(const HostTurn& turn) {
+void HostActor::distrust_info(const HostContext& context) {
   if (!info_ || info_->state != AgentState::up || state() != HostState::asleep) return;
-  disconnect(turn);
+  disconnect(context);
   info_.reset();
 }
 
@@ -98,19 +99,19 @@ std::string HostActor::libvirt_uri(const Settings& settings) const {
   return actors::libvirt_uri(settings, config_, info_ ? info_->address : std::string{});
 }
 
-void HostActor::connect(const HostTurn& turn) {
-  const std::string uri = libvirt_uri(turn.settings);
+void HostActor::connect(const HostContext& context) {
+  const std::string uri = libvirt_uri(context.settings);
   if (std::exchange(connection_.uri, uri) == uri) return;
   connection_.state = Connection::State::connecting;
-  turn.out.ask(effect::Connect{config_.name, uri});
+  context.out.ask(effect::Connect{config_.name, uri});
 }
 
-void HostActor::accept_connection(const HostTurn& turn, const std::string& machine) {
-  connection_ = {Connection::State::connected, connection_.uri, turn.now, connection_.uri, {}};
+void HostActor::accept_connection(const HostContext& context, const std::string& machine) {
+  connection_ = {Connection::State::connected, connection_.uri, context.now, connection_.uri, {}};
   if (record_.machine() != machine) edit_record().set_machine(machine);
   if (!record_.is_dead()) return;
   edit_record().set_dead(false);
-  read_info_at(turn.now);
+  read_info_at(context.now);
 }
 
 // The driver connects again by itself.
@@ -118,11 +119,11 @@ void HostActor::connection_lost() {
   if (connected()) connection_.state = Connection::State::connecting;
 }
 
-void HostActor::reject_connection(const HostTurn& turn, const Reason& why, Duration pause) {
-  disconnect(turn);
-  read_info_at(turn.now + pause);
+void HostActor::reject_connection(const HostContext& context, const Reason& why, Duration pause) {
+  disconnect(context);
+  read_info_at(context.now + pause);
   const auto before = std::exchange(connection_.rejected, why);
-  if (!before || before->code != why.code) report(turn, why);
+  if (!before || before->code != why.code) report(context, why);
 }
 
 void HostActor::forget_identity(bool machine) {
@@ -130,9 +131,10 @@ void HostActor::forget_identity(bool machine) {
   if (machine && !record_.machine().empty()) edit_record().set_machine({});
 }
 
-void HostActor::disconnect(const HostTurn& turn) {
+void HostActor::disconnect(const HostContext& context) {
   connection_.state = Connection::State::closed;
-  if (!std::exchange(connection_.uri, {}).empty()) turn.out.ask(effect::Disconnect{config_.name});
+  if (!std::exchange(connection_.uri, {}).empty())
+    context.out.ask(effect::Disconnect{config_.name});
 }
 
 }  // namespace actors

@@ -27,26 +27,26 @@ LastPower power_after(const HostChanged& change, LastPower before) {
 
 }  // namespace
 
-void HostActor::configure(const HostTurn& turn, HostConfig config) {
+void HostActor::configure(const HostContext& context, HostConfig config) {
   config_ = std::move(config);
-  update_profile(turn);
-  if (connection_.state != Connection::State::closed) connect(turn);  // the URI may be new
+  update_profile(context);
+  if (connection_.state != Connection::State::closed) connect(context);  // the URI may be new
 }
 
 // Saves the duties, so that the host does not fall asleep while it boots or a service is down.
-void HostActor::update_profile(const HostTurn& turn) {
+void HostActor::update_profile(const HostContext& context) {
   const std::string binding = config_.sleeps_on_duty ? "" : duties();
   if (binding != record_.duties()) edit_record().serve(binding);
   if (info_ && info_->facts)
     if (const auto mode = sleep_mode(config_, *info_->facts); mode != record_.sleep_mode())
       edit_record().set_sleep_mode(mode);
-  profile_ = power_profile(turn.now, config_, record_, turn.settings.power);
+  profile_ = power_profile(context.now, config_, record_, context.settings.power);
 }
 
-void HostActor::report_sleep_mode(const HostTurn& turn) const {
-  if (!may_sleep() || (!profile_.powers_off() && !turn.settings.dry_run)) return;
-  report(turn,
-         {.code = sleeps_by, .detail = how_it_sleeps(config_, turn.settings.power, *info_->facts)});
+void HostActor::report_sleep_mode(const HostContext& context) const {
+  if (!may_sleep() || (!profile_.powers_off() && !context.settings.dry_run)) return;
+  report(context, {.code = sleeps_by,
+                   .detail = how_it_sleeps(config_, context.settings.power, *info_->facts)});
 }
 
 // A boot that is overdue probably hangs, so each other host is better.
@@ -68,11 +68,11 @@ std::string HostActor::duties() const {
   return out.empty() ? record_.duties() : out;
 }
 
-void HostActor::load(const HostTurn& turn, const HostRecord& record) {
+void HostActor::load(const HostContext& context, const HostRecord& record) {
   record_ = record;
-  update_profile(turn);
-  if (record_.used_until() > turn.now)
-    use(turn, {.how = "before this controller started", .until = record_.used_until()});
+  update_profile(context);
+  if (record_.used_until() > context.now)
+    use(context, {.how = "before this controller started", .until = record_.used_until()});
 }
 
 HostRecord& HostActor::edit_record() {
@@ -92,34 +92,36 @@ bool HostActor::was_stopped() const {
 
 // A long record is written less often. Otherwise a host with thousands of definitions could flood
 // Redis and the journal.
-void HostActor::save(const HostTurn& turn, SavedCopies copies) {
+void HostActor::save(const HostContext& context, SavedCopies copies) {
   constexpr Duration kForHundredVms{1'000};
   const auto size = [](const auto& list) { return list ? std::ssize(*list) : 0; };
   unsaved_ = false;
-  save_at_ = turn.now + kForHundredVms * (std::max(size(copies.names), size(copies.ends)) / 100);
-  turn.out.ask(effect::SaveRecord{config_.name, {record_, std::move(copies)}});
+  save_at_ = context.now + kForHundredVms * (std::max(size(copies.names), size(copies.ends)) / 100);
+  context.out.ask(effect::SaveRecord{config_.name, {record_, std::move(copies)}});
 }
 
-Instant HostActor::reconcile(const HostTurn& turn, const HostLoad& load, const Demand& demand) {
+Instant HostActor::reconcile(const HostContext& context, const HostLoad& load,
+                             const Demand& demand) {
   constexpr Instant kNever = Instant::max();
-  if (turn.now >= record_.maintenance_until().value_or(kNever)) maintain(turn, false, {});
-  if (turn.now >= quarantined_until_.value_or(kNever)) quarantined_until_.reset();
-  if (turn.now >= profile_.next_cycle_at.value_or(kNever)) update_profile(turn);
-  if (info_wanted_ && turn.now >= read_info_at_) read_info(turn);
-  if (in_maintenance() && state() == faulty) tell(turn, Released{});  // no wake during the repair
+  if (context.now >= record_.maintenance_until().value_or(kNever)) maintain(context, false, {});
+  if (context.now >= quarantined_until_.value_or(kNever)) quarantined_until_.reset();
+  if (context.now >= profile_.next_cycle_at.value_or(kNever)) update_profile(context);
+  if (info_wanted_ && context.now >= read_info_at_) read_info(context);
+  if (in_maintenance() && state() == faulty)
+    tell(context, Released{});  // no wake during the repair
   if (state() == unreachable && was_stopped()) note_power(LastPower::switched_off);
-  if (state() == unreachable) tell(turn, Recorded{record_.last_power()});
-  tell(turn, Connected{connected()});
-  if (has_fresh_sample(turn, load)) tell(turn, Sampled{load.sampled_at()});
+  if (state() == unreachable) tell(context, Recorded{record_.last_power()});
+  tell(context, Connected{connected()});
+  if (has_fresh_sample(context, load)) tell(context, Sampled{load.sampled_at()});
   if (info_ && info_->state == ports::AgentState::down && demand.residents == 0)
-    tell(turn, ReportedDown{});
+    tell(context, ReportedDown{});
   if (answers()) note_power(LastPower::on);
-  tell(turn, needed(turn, demand));
-  ready_in_ = time_until_ready(turn.now);
-  report_idle(turn, demand.may_act && demand.vms == 0);
+  tell(context, needed(context, demand));
+  ready_in_ = time_until_ready(context.now);
+  report_idle(context, demand.may_act && demand.vms == 0);
 
-  const auto later = [&](Instant when) { return when > turn.now ? when : kNever; };
-  const PowerSettings& power = turn.settings.power;
+  const auto later = [&](Instant when) { return when > context.now ? when : kNever; };
+  const PowerSettings& power = context.settings.power;
   return std::min({power_.due(profile_, power).value_or(kNever),
                    later(rejections_.awake_until(since())), later(save_at_),
                    record_.maintenance_until().value_or(kNever),
@@ -129,71 +131,71 @@ Instant HostActor::reconcile(const HostTurn& turn, const HostLoad& load, const D
 
 // A host that has just woken waits one turn, because the next turn may choose it for the reserve.
 // After a power cut of the whole pool, only its last info shows that a host had VMs.
-Needed HostActor::needed(const HostTurn& turn, const Demand& demand) {
+Needed HostActor::needed(const HostContext& context, const Demand& demand) {
   if (in_maintenance()) return {};
-  const PowerSettings& power = turn.settings.power;
-  const bool act = demand.may_act && !turn.settings.dry_run;
+  const PowerSettings& power = context.settings.power;
+  const bool act = demand.may_act && !context.settings.dry_run;
   const bool too_early =
-      (since() == turn.now && (power.reserve != 0 || power.failover_hosts != 0)) ||
-      turn.now < rejections_.awake_until(since());
+      (since() == context.now && (power.reserve != 0 || power.failover_hosts != 0)) ||
+      context.now < rejections_.awake_until(since());
   const bool free = act && connected() && !too_early && demand.may_sleep;
   if (demand.may_test && demand.vms == 0 && (free || (act && state() == asleep)) &&
-      may_begin_test(turn))
-    begin_test(turn);
-  const bool tested = power.wake_test == WakeTestMode::off || record_.proven(turn.now, power);
+      may_begin_test(context))
+    begin_test(context);
+  const bool tested = power.wake_test == WakeTestMode::off || record_.proven(context.now, power);
   const std::int64_t listed = info_ && !power_.heard_once() ? std::ssize(info_->vms) : 0;
   return {.vms = std::max(demand.vms, listed),
           .may_suspend = free && (tested || test_ == WakeTest::running),
-          .unknown = !info_ && demand.leads && !turn.settings.dry_run,
+          .unknown = !info_ && demand.leads && !context.settings.dry_run,
           .test_sleep = test_sleep(power),
           .reserve = demand.reserve && test_ == WakeTest::none,
           .watched = demand.watched};
 }
 
 // Reports why the host stays awake although nothing needs it. Each reason is reported once.
-void HostActor::report_idle(const HostTurn& turn, bool may_act) {
+void HostActor::report_idle(const HostContext& context, bool may_act) {
   if (!may_act || !connected()) return reported_idle_.reset();
-  auto why = left_awake(turn.now, turn.settings.power);
-  if (!why || may_begin_test(turn)) return reported_idle_.reset();
-  if (std::exchange(reported_idle_, why->code) != why->code) report(turn, *std::move(why));
+  auto why = left_awake(context.now, context.settings.power);
+  if (!why || may_begin_test(context)) return reported_idle_.reset();
+  if (std::exchange(reported_idle_, why->code) != why->code) report(context, *std::move(why));
 }
 
 // Each use by a person extends the time that the host stays awake. To avoid many writes, the record
 // gets only an extension of more than a tenth.
-void HostActor::tell(const HostTurn& turn, const HostEvent& event) {
+void HostActor::tell(const HostContext& context, const HostEvent& event) {
   const Instant before = since();
-  const HostOutcome outcome = power_.on(turn.now, profile_, turn.settings.power, event);
+  const HostOutcome outcome = power_.on(context.now, profile_, context.settings.power, event);
   for (const HostEffect& effect : outcome.effects) {
     if (const auto* wake = std::get_if<Wake>(&effect))
-      turn.out.ask(effect::WakeHost{config_.name, wake->method, wake->attempt});
-    if (const auto* command = std::get_if<TellAgent>(&effect)) send(turn, command->kind);
-    if (std::holds_alternative<AskPower>(effect)) turn.out.ask(effect::ReadPower{config_.name});
+      context.out.ask(effect::WakeHost{config_.name, wake->method, wake->attempt});
+    if (const auto* command = std::get_if<TellAgent>(&effect)) send(context, command->kind);
+    if (std::holds_alternative<AskPower>(effect)) context.out.ask(effect::ReadPower{config_.name});
   }
-  if (power_.used_until() - record_.used_until() > turn.settings.power.manual_grace / 10)
+  if (power_.used_until() - record_.used_until() > context.settings.power.manual_grace / 10)
     edit_record().use(power_.used_until());
   if (!outcome.change) return;
   const Reason& why = outcome.change->reason;
   const bool rejected = why.code == no_libvirt && connection_.rejected;
-  report(turn, rejected ? *connection_.rejected : why, outcome.change->from);
+  report(context, rejected ? *connection_.rejected : why, outcome.change->from);
   if (why.code == manual_use) reported_idle_ = manual_use;
-  changed(turn, *outcome.change, turn.now - before);
+  changed(context, *outcome.change, context.now - before);
 }
 
-void HostActor::send(const HostTurn& turn, ports::CommandKind kind) {
-  const PowerSettings& power = turn.settings.power;
+void HostActor::send(const HostContext& context, ports::CommandKind kind) {
+  const PowerSettings& power = context.settings.power;
   const bool suspends = kind == ports::CommandKind::suspend;
   if (suspends) suspend_command_.reset();
   const Duration ttl = std::min(Duration{10'000}, power.suspend_timeout);
-  ports::AgentCommand command{kind, boot(), epoch_for(turn.epoch), ttl, suspend_command_};
+  ports::AgentCommand command{kind, boot(), epoch_for(context.epoch), ttl, suspend_command_};
   if (suspends && power.manual_grace > Duration{}) command.manual_grace = power.manual_grace;
   if (suspends && profile_.max_sleep > Duration{})
     command.wake_after = test_alarm_.value_or(profile_.max_sleep);
   if (suspends && profile_.powers_off()) command.mode = profile_.mode;
-  turn.out.ask(effect::SendCommand{config_.name, std::move(command)});
+  context.out.ask(effect::SendCommand{config_.name, std::move(command)});
 }
 
 // The last info of a host that no longer answers tells whether a person has shut it down.
-void HostActor::changed(const HostTurn& turn, const HostChanged& change, Duration took) {
+void HostActor::changed(const HostContext& context, const HostChanged& change, Duration took) {
   const auto& [from, to, why] = change;
   const Waking& wake = power_.last_wake();
   const bool woken = from == waking && wake.requests() > 0;
@@ -201,8 +203,8 @@ void HostActor::changed(const HostTurn& turn, const HostChanged& change, Duratio
       info_ && (profile_.powers_off() ? !slept_boot_.text.empty() : boot() == slept_boot_);
   const bool proves = woken && to == awake && slept && !power_.refused_sleep();
   if (woken && to == awake)
-    edit_record().woke(turn.now, config_, wake.method(), took,
-                       wake.method() == 0 ? took : turn.now - wake.turn_since(), proves);
+    edit_record().woke(context.now, config_, wake.method(), took,
+                       wake.method() == 0 ? took : context.now - wake.turn_since(), proves);
   if (woken && to == faulty) edit_record().failed(config_, wake.method());
   const bool timed =
       why.code == confirmed_asleep && (!profile_.powers_off() || profile_.is_watched());
@@ -212,97 +214,98 @@ void HostActor::changed(const HostTurn& turn, const HostChanged& change, Duratio
   if (to == suspending && profile_.powers_off()) slept_boot_ = {};
   if (to == asleep) slept_boot_ = boot();
   note_power(power_after(change, record_.last_power()));
-  if (from == awake && to == unreachable) read_info_at(std::max(turn.now, read_info_at_));
-  update_profile(turn);
+  if (from == awake && to == unreachable) read_info_at(std::max(context.now, read_info_at_));
+  update_profile(context);
   if (test_ == WakeTest::running)
-    judge_test(turn, change, proves ? std::optional{took} : std::nullopt);
+    judge_test(context, change, proves ? std::optional{took} : std::nullopt);
 }
 
-void HostActor::take(const HostTurn& turn, const ports::Reply& reply) {
+void HostActor::take(const HostContext& context, const ports::Reply& reply) {
   const bool suspends = state() == suspending;
   if (suspends && !suspend_command_ && reply.kind == ports::ReplyKind::accepted)
     suspend_command_ = reply.command;
   if (suspend_command_ != reply.command) return;
   if (reply.kind == ports::ReplyKind::going_down && info_) {
-    if (suspends) edit_record().went_down(turn.now);
+    if (suspends) edit_record().went_down(context.now);
     info_->state = ports::AgentState::down;
     info_->vms.clear();  // the agent has just checked that there are none
-    disconnect(turn);
+    disconnect(context);
   }
-  tell(turn, CommandAnswered{reply.kind, reply.refusal, reply.detail});
+  tell(context, CommandAnswered{reply.kind, reply.refusal, reply.detail});
   // The agent sees a domain that we do not know. A new connection lists all domains.
   if (!suspends || reply.refusal != ports::RefusalKind::in_use || connection_.uri.empty()) return;
-  disconnect(turn);
-  connect(turn);
+  disconnect(context);
+  connect(context);
 }
 
-void HostActor::suspend_sent(const HostTurn& turn, const std::optional<CommandId>& command,
+void HostActor::suspend_sent(const HostContext& context, const std::optional<CommandId>& command,
                              std::string detail) {
-  if (!command) return tell(turn, CommandLost{std::move(detail)});
+  if (!command) return tell(context, CommandLost{std::move(detail)});
   suspend_command_ = command;
 }
 
-void HostActor::wake_failed(const HostTurn& turn, std::int64_t attempt, std::string detail) {
-  report(turn, {ReasonCode::wake_failed,
-                {},
-                wake_method_name(config_.wake_methods, power_.last_wake().method()),
-                std::move(detail)});
-  tell(turn, WakeFailed{attempt});
+void HostActor::wake_failed(const HostContext& context, std::int64_t attempt, std::string detail) {
+  report(context, {ReasonCode::wake_failed,
+                   {},
+                   wake_method_name(config_.wake_methods, power_.last_wake().method()),
+                   std::move(detail)});
+  tell(context, WakeFailed{attempt});
 }
 
 // An unknown power state causes a wake, and a dry run wakes no host.
-void HostActor::power_read(const HostTurn& turn, std::optional<ports::Power> power) {
-  if (power || !turn.settings.dry_run) tell(turn, PowerRead{power});
+void HostActor::power_read(const HostContext& context, std::optional<ports::Power> power) {
+  if (power || !context.settings.dry_run) tell(context, PowerRead{power});
 }
 
-void HostActor::use(const HostTurn& turn, ManualUse how) {
-  if (test_ == WakeTest::asked) cancel_wake_test(turn, "a person has begun to use the host");
+void HostActor::use(const HostContext& context, ManualUse how) {
+  if (test_ == WakeTest::asked) cancel_wake_test(context, "a person has begun to use the host");
   how.wake = how.wake && !in_maintenance();
-  tell(turn, std::move(how));
+  tell(context, std::move(how));
 }
 
-void HostActor::release(const HostTurn& turn) {
-  tell(turn, Released{});
-  edit_record().use(turn.now);
+void HostActor::release(const HostContext& context) {
+  tell(context, Released{});
+  edit_record().use(context.now);
 }
 
-void HostActor::maintain(const HostTurn& turn, bool on, std::optional<Instant> until) {
+void HostActor::maintain(const HostContext& context, bool on, std::optional<Instant> until) {
   if (in_maintenance() != on || record_.maintenance_until() != until) {
     edit_record().maintain(on, until);
     save_at_ = {};  // before the operator gets an answer
-    update_profile(turn);
-    report(turn, {on ? maintenance_begun : maintenance_over, {}, config_.name.text, {}, until});
+    update_profile(context);
+    report(context, {on ? maintenance_begun : maintenance_over, {}, config_.name.text, {}, until});
   }
   if (on) return;
   quarantined_until_.reset();  // its operator has repaired it
-  use(turn, {"its maintenance has just ended"});
+  use(context, {"its maintenance has just ended"});
 }
 
-void HostActor::declare_dead(const HostTurn& turn) {
-  maintain(turn, true, {});
+void HostActor::declare_dead(const HostContext& context) {
+  maintain(context, true, {});
   edit_record().set_dead(true);
   if (info_) info_->vms.clear();
-  report(turn, {declared_dead, {}, config_.name.text});
+  report(context, {declared_dead, {}, config_.name.text});
 }
 
 // These lines begin and end the alert `not_ready`.
-void HostActor::set_rejections(const HostTurn& turn, Rejections next, ReasonCode if_ready) {
+void HostActor::set_rejections(const HostContext& context, Rejections next, ReasonCode if_ready) {
   const bool was_ready = !std::exchange(rejections_, std::move(next)).why_not_ready();
   const Rejection* why = rejections_.why_not_ready();
-  if (why && was_ready) report(turn, {.code = host_not_ready, .detail = why->why});
-  if (!why && !was_ready) report(turn, {if_ready});
+  if (why && was_ready) report(context, {.code = host_not_ready, .detail = why->why});
+  if (!why && !was_ready) report(context, {if_ready});
 }
 
-void HostActor::report(const HostTurn& turn, Reason reason, std::optional<HostState> from) const {
+void HostActor::report(const HostContext& context, Reason reason,
+                       std::optional<HostState> from) const {
   const std::string& name = config_.name.text;
-  turn.out.changes.push_back({ActorKind::host,
-                              name,
-                              name,
-                              std::string{name_of(from.value_or(state()))},
-                              std::string{name_of(state())},
-                              std::move(reason),
-                              {},
-                              {}});
+  context.out.changes.push_back({ActorKind::host,
+                                 name,
+                                 name,
+                                 std::string{name_of(from.value_or(state()))},
+                                 std::string{name_of(state())},
+                                 std::move(reason),
+                                 {},
+                                 {}});
 }
 
 }  // namespace actors

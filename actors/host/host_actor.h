@@ -16,7 +16,7 @@ namespace actors {
 struct Turn;
 
 /// What a host actor may know of the current turn.
-struct HostTurn {
+struct HostContext {
   reactor::Instant now;
   const Settings& settings;
   std::int64_t epoch;  ///< of this controller
@@ -107,63 +107,64 @@ class HostActor {
     return std::max(ours, info_ ? info_->epoch : 0);
   }
 
-  void configure(const HostTurn& turn, HostConfig config);
+  void configure(const HostContext& context, HostConfig config);
   /// Takes the record of an earlier controller, or of this host's earlier name.
-  void load(const HostTurn& turn, const HostRecord& record);
+  void load(const HostContext& context, const HostRecord& record);
   /// Decides whether the host sleeps or wakes. Call it after any other call, and again at the time
   /// that it returns.
-  reactor::Instant reconcile(const HostTurn& turn, const HostLoad& load, const Demand& demand);
+  reactor::Instant reconcile(const HostContext& context, const HostLoad& load,
+                             const Demand& demand);
   /// The record, or the copies that are saved with it, must be written to the store.
   void save_soon() { unsaved_ = true; }
   bool must_save(reactor::Instant now) const { return unsaved_ && now >= save_at_; }
-  void save(const HostTurn& turn, SavedCopies copies);
+  void save(const HostContext& context, SavedCopies copies);
 
   // The agent and libvirt.
   /// Adds the sample to `load`. False: the sample is old, or cannot be true.
-  bool take(const HostTurn& turn, const ports::HostSample& sample, HostLoad& load);
-  void read_info(const HostTurn& turn);
+  bool take(const HostContext& context, const ports::HostSample& sample, HostLoad& load);
+  void read_info(const HostContext& context);
   void read_info_at(reactor::Instant when);
   /// True if `info` comes from another machine, while the old one still needs the name: its agent
   /// may still report, or VMs run at its address. Somebody has probably copied agent.ini.
   bool is_foreign(const ports::HostInfo& info, reactor::Instant now, reactor::Instant leads_since,
                   bool has_vms) const;
-  void take(const HostTurn& turn, const ports::HostInfo& info);
+  void take(const HostContext& context, const ports::HostInfo& info);
   /// Another agent runs on this host's machine, and may have written its info.
-  void distrust_info(const HostTurn& turn);
-  void accept_connection(const HostTurn& turn, const std::string& machine);
+  void distrust_info(const HostContext& context);
+  void accept_connection(const HostContext& context, const std::string& machine);
   void connection_lost();
   /// The host's name leads to the wrong machine. The actor tries again after the pause.
-  void reject_connection(const HostTurn& turn, const Reason& why, Duration pause);
+  void reject_connection(const HostContext& context, const Reason& why, Duration pause);
   /// Forgets the boot, and also the machine. Otherwise two hosts could never swap their names.
   void forget_identity(bool machine);
-  void disconnect(const HostTurn& turn);
+  void disconnect(const HostContext& context);
 
   // The results of its effects.
-  void take(const HostTurn& turn, const ports::Reply& reply);
+  void take(const HostContext& context, const ports::Reply& reply);
   /// No `command`: it may not have reached the agent.
-  void suspend_sent(const HostTurn& turn, const std::optional<CommandId>& command,
+  void suspend_sent(const HostContext& context, const std::optional<CommandId>& command,
                     std::string detail);
-  void wake_failed(const HostTurn& turn, std::int64_t attempt, std::string detail);
-  void power_read(const HostTurn& turn, std::optional<ports::Power> power);
+  void wake_failed(const HostContext& context, std::int64_t attempt, std::string detail);
+  void power_read(const HostContext& context, std::optional<ports::Power> power);
 
   // People.
-  void use(const HostTurn& turn, ManualUse how);
-  void release(const HostTurn& turn);
-  void maintain(const HostTurn& turn, bool on, std::optional<reactor::Instant> until);
+  void use(const HostContext& context, ManualUse how);
+  void release(const HostContext& context);
+  void maintain(const HostContext& context, bool on, std::optional<reactor::Instant> until);
   /// Begins a maintenance without an end, so that nemuri does not wake the host.
-  void declare_dead(const HostTurn& turn);
+  void declare_dead(const HostContext& context);
   void ask_wake_test();
-  void cancel_wake_test(const HostTurn& turn, std::string why);
+  void cancel_wake_test(const HostContext& context, std::string why);
 
   // Readiness for VMs.
   /// The record is saved with this before the host sleeps.
   void add_probe_vm(const VmId& vm) { record_.add_probe_vm(vm); }
   void quarantine(reactor::Instant until) { quarantined_until_ = until; }
   /// `if_ready`: the line for the tail if this makes the host ready.
-  void set_rejections(const HostTurn& turn, Rejections next, ReasonCode if_ready);
+  void set_rejections(const HostContext& context, Rejections next, ReasonCode if_ready);
 
   /// Adds a line about this host to the tail.
-  void report(const HostTurn& turn, Reason reason, std::optional<HostState> from = {}) const;
+  void report(const HostContext& context, Reason reason, std::optional<HostState> from = {}) const;
 
   static void fields(auto& archive, auto& self) {
     archive("config", self.config_)("profile", self.profile_)("power", self.power_);
@@ -178,28 +179,29 @@ class HostActor {
   }
 
  private:
-  void update_profile(const HostTurn& turn);
-  void report_sleep_mode(const HostTurn& turn) const;
+  void update_profile(const HostContext& context);
+  void report_sleep_mode(const HostContext& context) const;
   Duration time_until_ready(reactor::Instant now) const;
-  void connect(const HostTurn& turn);
-  bool has_fresh_sample(const HostTurn& turn, const HostLoad& load) const;
-  Needed needed(const HostTurn& turn, const Demand& demand);
-  void report_idle(const HostTurn& turn, bool may_act);
-  void tell(const HostTurn& turn, const HostEvent& event);
-  void send(const HostTurn& turn, ports::CommandKind kind);
-  void changed(const HostTurn& turn, const HostChanged& change, Duration took);
+  void connect(const HostContext& context);
+  bool has_fresh_sample(const HostContext& context, const HostLoad& load) const;
+  Needed needed(const HostContext& context, const Demand& demand);
+  void report_idle(const HostContext& context, bool may_act);
+  void tell(const HostContext& context, const HostEvent& event);
+  void send(const HostContext& context, ports::CommandKind kind);
+  void changed(const HostContext& context, const HostChanged& change, Duration took);
   HostRecord& edit_record();
   void note_power(LastPower power);
   /// True if the last report says that a person stopped the agent or shut the host down.
   bool was_stopped() const;
 
   // These are in wake_test.cpp.
-  bool may_begin_test(const HostTurn& turn) const;
-  void begin_test(const HostTurn& turn);
+  bool may_begin_test(const HostContext& context) const;
+  void begin_test(const HostContext& context);
   bool must_test_alarm() const;
   std::optional<Duration> test_sleep(const PowerSettings& settings) const;
-  void judge_test(const HostTurn& turn, const HostChanged& change, std::optional<Duration> woke_in);
-  void judge_alarm(const HostTurn& turn, const HostChanged& change);
+  void judge_test(const HostContext& context, const HostChanged& change,
+                  std::optional<Duration> woke_in);
+  void judge_alarm(const HostContext& context, const HostChanged& change);
 
   HostConfig config_;
   PowerProfile profile_;

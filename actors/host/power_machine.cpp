@@ -18,8 +18,8 @@ using reactor::Instant;
 
 namespace {
 
-constexpr std::int64_t kMostFailures = 16;  // more are not counted: the pause is at its longest
-constexpr Duration kAfterInUse{10'000};     // pause before the next command to a host in use
+constexpr std::int64_t kMaxFailures = 16;  // more are not counted: the pause is at its longest
+constexpr Duration kAfterInUse{10'000};    // pause before the next command to a host in use
 constexpr Duration kPollOften{10'000}, kPollSeldom{60'000};  // reads of the power state
 
 // The state diagram, design.md §7. tests/actors/power_machine_test.cpp has a case for every pair.
@@ -67,7 +67,7 @@ bool woke_by_clock(Duration slept, const PowerProfile& profile) {
 
 }  // namespace
 
-struct PowerMachine::Turn {
+struct PowerMachine::Context {
   Instant now;
   const PowerProfile& profile;
   const PowerSettings& settings;
@@ -82,14 +82,14 @@ struct PowerMachine::Turn {
 
 HostOutcome PowerMachine::on(Instant now, const PowerProfile& profile,
                              const PowerSettings& settings, const HostEvent& event) {
-  Turn turn{now, profile, settings, event};
+  Context context{now, profile, settings, event};
   if (since_ == Instant{}) since_ = now;
-  note(turn);
-  Next next = step(turn);
-  if (!next) return std::move(turn.out);
+  note(context);
+  Next next = step(context);
+  if (!next) return std::move(context.out);
   INVARIANT(std::ranges::count(kHostTransitions, std::pair{state_, next->to}) == 1);
-  turn.out.change = HostChanged{state_, next->to, std::move(next->reason)};
-  if (state_ == next->to) return std::move(turn.out);
+  context.out.change = HostChanged{state_, next->to, std::move(next->reason)};
+  if (state_ == next->to) return std::move(context.out);
   state_ = next->to;  // only here, so that every change is checked and recorded
   since_ = now;
   power_.reset();
@@ -98,69 +98,69 @@ HostOutcome PowerMachine::on(Instant now, const PowerProfile& profile,
     down_ = wanted_ = false;
     suspend_notice_at_.reset();
   }
-  return std::move(turn.out);
+  return std::move(context.out);
 }
 
 // Remembers events that describe a state, so that none is lost when the actor's state changes.
-void PowerMachine::note(const Turn& turn) {
-  const auto* answer = turn.get<CommandAnswered>();
+void PowerMachine::note(const Context& context) {
+  const auto* answer = context.get<CommandAnswered>();
   if (answer && answer->refusal == ports::RefusalKind::too_late) wanted_ = true;
   if (answer && answer->refusal == ports::RefusalKind::unable) refused_ = true;  // maybe very late
-  if (const auto* person = turn.get<ManualUse>()) used(turn, *person);
-  if (const auto* said = turn.get<PowerRead>(); said && said->power) power_ = said->power;
-  if (const auto* recorded = turn.get<Recorded>()) last_power_ = recorded->power;
-  if (turn.get<Released>()) released_at_ = turn.now;
-  if (turn.get<Released>() && state_ == faulty) {
+  if (const auto* person = context.get<ManualUse>()) used(context, *person);
+  if (const auto* said = context.get<PowerRead>(); said && said->power) power_ = said->power;
+  if (const auto* recorded = context.get<Recorded>()) last_power_ = recorded->power;
+  if (context.get<Released>()) released_at_ = context.now;
+  if (context.get<Released>() && state_ == faulty) {
     wanted_ = false;
     suspend_notice_at_.reset();
   }
-  std::visit(
-      reactor::Overloaded{[&](const Sampled& sampled) { sampled_ = sampled.at.value_or(turn.now); },
-                          [&](const Connected& link) {
-                            if (connected_ && !link.up) disconnected_at_ = turn.now;
-                            connected_ = link.up;
-                          },
-                          [&](const Needed& needed) {
-                            if (in_use_ && needed.vms <= needed.watched) empty_since_ = turn.now;
-                            in_use_ = needed.vms > needed.watched;
-                            vms_ = needed.vms;
-                            may_suspend_ = needed.may_suspend;
-                            unknown_ = needed.unknown;
-                            test_sleep_ = needed.test_sleep;
-                            reserve_ = needed.reserve;
-                          },
-                          [&](const SamplesIgnored& ignored) { sample_fault_ = ignored.why; },
-                          [&](const Released&) { manual_use_.reset(); }, [](const auto&) {}},
-      turn.event);
+  std::visit(reactor::Overloaded{
+                 [&](const Sampled& sampled) { sampled_ = sampled.at.value_or(context.now); },
+                 [&](const Connected& link) {
+                   if (connected_ && !link.up) disconnected_at_ = context.now;
+                   connected_ = link.up;
+                 },
+                 [&](const Needed& needed) {
+                   if (in_use_ && needed.vms <= needed.watched) empty_since_ = context.now;
+                   in_use_ = needed.vms > needed.watched;
+                   vms_ = needed.vms;
+                   may_suspend_ = needed.may_suspend;
+                   unknown_ = needed.unknown;
+                   test_sleep_ = needed.test_sleep;
+                   reserve_ = needed.reserve;
+                 },
+                 [&](const SamplesIgnored& ignored) { sample_fault_ = ignored.why; },
+                 [&](const Released&) { manual_use_.reset(); }, [](const auto&) {}},
+             context.event);
 }
 
-void PowerMachine::used(const Turn& turn, const ManualUse& person) {
-  const Instant until = person.until.value_or(turn.now + turn.settings.manual_grace);
+void PowerMachine::used(const Context& context, const ManualUse& person) {
+  const Instant until = person.until.value_or(context.now + context.settings.manual_grace);
   const bool is_down = state_ == suspending || state_ == asleep || state_ == switched_off;
   wanted_ = wanted_ || (person.wake && is_down);
-  if (until > std::max(turn.now, used_until()))
+  if (until > std::max(context.now, used_until()))
     manual_use_ = Reason{.code = manual_use,
-                         .values = {(until - turn.now).count()},
+                         .values = {(until - context.now).count()},
                          .detail = person.how,
                          .clears_at = until};
 }
 
 // No `default:`: a new state does not compile (-Werror=switch) until it is handled here.
-PowerMachine::Next PowerMachine::step(Turn& turn) {
+PowerMachine::Next PowerMachine::step(Context& context) {
   switch (state_) {
-    case unreachable: return on_unreachable(turn);
-    case awake: return on_awake(turn);
-    case suspending: return on_suspending(turn);
-    case asleep: return on_asleep(turn);
-    case waking: return on_waking(turn);
-    case faulty: return on_faulty(turn);
-    case switched_off: return on_switched_off(turn);
+    case unreachable: return on_unreachable(context);
+    case awake: return on_awake(context);
+    case suspending: return on_suspending(context);
+    case asleep: return on_asleep(context);
+    case waking: return on_waking(context);
+    case faulty: return on_faulty(context);
+    case switched_off: return on_switched_off(context);
   }
   INVARIANT(false);
 }
 
-bool PowerMachine::heard(const Turn& turn) const {
-  return connected_ && sampled_ && turn.now - *sampled_ < turn.settings.unreachable_after;
+bool PowerMachine::heard(const Context& context) const {
+  return connected_ && sampled_ && context.now - *sampled_ < context.settings.unreachable_after;
 }
 
 bool PowerMachine::reads_on(const PowerProfile& profile) const {
@@ -174,16 +174,17 @@ bool PowerMachine::is_stuck(const PowerProfile& profile) const {
 
 // No VM moves from or to an unreachable host, and it gets no command to sleep. If Redis lost
 // the agent's last message before a suspend, only the power state shows that the host sleeps.
-PowerMachine::Next PowerMachine::on_unreachable(Turn& turn) {
+PowerMachine::Next PowerMachine::on_unreachable(Context& context) {
   const bool stopped = last_power_ == LastPower::switched_off;
-  if (heard(turn) && stopped && turn.profile.powers_off()) used(turn, {"somebody switched it on"});
-  if (heard(turn))
-    return Step{awake, {.code = host_answered, .values = {(turn.now - since_).count()}}};
-  if (turn.get<ReportedDown>()) return Step{asleep, {.code = reported_down}};
-  const auto* said = turn.get<PowerRead>();
-  if (said && !said->power) return stopped ? Next{} : wake_unseen(turn);
-  if (said && said->power != ports::Power::on) return found_off(turn);
-  poll_power(turn);
+  if (heard(context) && stopped && context.profile.powers_off())
+    used(context, {"somebody switched it on"});
+  if (heard(context))
+    return Step{awake, {.code = host_answered, .values = {(context.now - since_).count()}}};
+  if (context.get<ReportedDown>()) return Step{asleep, {.code = reported_down}};
+  const auto* said = context.get<PowerRead>();
+  if (said && !said->power) return stopped ? Next{} : wake_unseen(context);
+  if (said && said->power != ports::Power::on) return found_off(context);
+  poll_power(context);
   return {};
 }
 
@@ -191,30 +192,31 @@ PowerMachine::Next PowerMachine::on_unreachable(Turn& turn) {
 // After a power cut, its BMC is gone for a while or this controller is new, and then nemuri may
 // wake the host. A host with S3 may only have been suspended by somebody, with VMs on it. If
 // samples still arrive, they come from another machine, and prove nothing about this one.
-PowerMachine::Next PowerMachine::found_off(const Turn& turn) {
-  const bool fell_silent = sampled_ && turn.now - *sampled_ >= turn.settings.unreachable_after;
-  const bool watched = last_power_ == LastPower::on && turn.profile.powers_off() && fell_silent &&
-                       waking_.turn_since() < since_;
+PowerMachine::Next PowerMachine::found_off(const Context& context) {
+  const bool fell_silent =
+      sampled_ && context.now - *sampled_ >= context.settings.unreachable_after;
+  const bool watched = last_power_ == LastPower::on && context.profile.powers_off() &&
+                       fell_silent && waking_.turn_since() < since_;
   if (last_power_ != LastPower::switched_off && !watched)
     return Step{asleep, {.code = power_asleep}};
   return Step{switched_off, {.code = vms_ > 0 ? went_off_in_use : went_off, .values = {vms_}}};
 }
 
-PowerMachine::Next PowerMachine::on_switched_off(Turn& turn) {
-  if (heard(turn)) {
-    used(turn, {"somebody switched it on"});
-    return Step{awake, {.code = woke_unexpectedly, .values = {(turn.now - since_).count()}}};
+PowerMachine::Next PowerMachine::on_switched_off(Context& context) {
+  if (heard(context)) {
+    used(context, {"somebody switched it on"});
+    return Step{awake, {.code = woke_unexpectedly, .values = {(context.now - since_).count()}}};
   }
-  if (wanted_) return begin_wake(turn, {.code = wake_requested});
+  if (wanted_) return begin_wake(context, {.code = wake_requested});
   if (power_ == ports::Power::on) return Step{unreachable, {.code = power_came_on}};
-  poll_power(turn);
+  poll_power(context);
   return {};
 }
 
-void PowerMachine::poll_power(Turn& turn) {
-  if (turn.now < poll_at(turn.profile)) return;
-  asked_power_ = turn.now;
-  turn.out.effects.emplace_back(AskPower{});
+void PowerMachine::poll_power(Context& context) {
+  if (context.now < poll_at(context.profile)) return;
+  asked_power_ = context.now;
+  context.out.effects.emplace_back(AskPower{});
 }
 
 Instant PowerMachine::poll_at(const PowerProfile& profile) const {
@@ -228,23 +230,24 @@ Instant PowerMachine::poll_at(const PowerProfile& profile) const {
 // An unreachable host may be asleep, and a wake is harmless. Each method is tried once while
 // the host stays unreachable. If Redis knows nothing about the host, nemuri tries again later,
 // because nothing else would ever wake it.
-PowerMachine::Next PowerMachine::wake_unseen(Turn& turn) {
-  if (turn.profile.wake_methods.empty()) return {};
+PowerMachine::Next PowerMachine::wake_unseen(Context& context) {
+  if (context.profile.wake_methods.empty()) return {};
   const bool first = waking_.turn_since() < since_;
-  const bool again = unknown_ && turn.now - waking_.turn_since() >= turn.settings.max_backoff;
-  const auto next = first || again ? waking_.begin(turn.now)
-                                   : waking_.failed(turn.now, waking_.requests() - 1, turn.profile);
-  if (next) turn.out.effects.emplace_back(*next);
+  const bool again = unknown_ && context.now - waking_.turn_since() >= context.settings.max_backoff;
+  const auto next = first || again
+                        ? waking_.begin(context.now)
+                        : waking_.failed(context.now, waking_.requests() - 1, context.profile);
+  if (next) context.out.effects.emplace_back(*next);
   return first ? Next{Step{unreachable, {.code = host_unseen}}} : Next{};
 }
 
-PowerMachine::Next PowerMachine::on_awake(Turn& turn) {
-  if (Next gone = missing(turn)) return gone;
-  if (!turn.get<Needed>()) return {};  // only Needed brings a fresh count of VMs
-  auto why = idle(turn.now, turn.profile, turn.settings);
+PowerMachine::Next PowerMachine::on_awake(Context& context) {
+  if (Next gone = missing(context)) return gone;
+  if (!context.get<Needed>()) return {};  // only Needed brings a fresh count of VMs
+  auto why = idle(context.now, context.profile, context.settings);
   if (!why || !may_suspend_) return {};
-  why->clears_at = until_ = turn.now + turn.settings.suspend_timeout;
-  turn.out.effects.emplace_back(TellAgent{CommandKind::suspend});
+  why->clears_at = until_ = context.now + context.settings.suspend_timeout;
+  context.out.effects.emplace_back(TellAgent{CommandKind::suspend});
   return Step{suspending, *std::move(why)};
 }
 
@@ -287,10 +290,10 @@ std::optional<Reason> PowerMachine::unneeded(Instant now, const PowerProfile& pr
                 .values = {empty.count(), settings.idle_before_sleep.count()}};
 }
 
-PowerMachine::Next PowerMachine::missing(const Turn& turn) const {
-  const Duration limit = turn.settings.unreachable_after;
-  const Duration silence = turn.now - std::max(sampled_.value_or(since_), since_);
-  const Duration disconnected = turn.now - std::max(disconnected_at_.value_or(since_), since_);
+PowerMachine::Next PowerMachine::missing(const Context& context) const {
+  const Duration limit = context.settings.unreachable_after;
+  const Duration silence = context.now - std::max(sampled_.value_or(since_), since_);
+  const Duration disconnected = context.now - std::max(disconnected_at_.value_or(since_), since_);
   if (silence >= limit && sample_fault_) return Step{unreachable, *sample_fault_};
   if (silence >= limit)
     return Step{unreachable, {.code = no_sample, .values = {silence.count(), limit.count()}}};
@@ -301,33 +304,33 @@ PowerMachine::Next PowerMachine::missing(const Turn& turn) const {
 
 // If a VM needs the host now, the host is woken as soon as it sleeps. After the deadline we cannot
 // tell whether it sleeps. So nemuri cancels the command, and finds out after the pause in `faulty`.
-PowerMachine::Next PowerMachine::on_suspending(Turn& turn) {
-  if (const auto* lost = turn.get<CommandLost>())
+PowerMachine::Next PowerMachine::on_suspending(Context& context) {
+  if (const auto* lost = context.get<CommandLost>())
     return Step{awake, {.code = command_not_sent, .detail = lost->detail}};
-  if (const auto* answer = turn.get<CommandAnswered>()) return answered(turn, *answer);
-  if (suspend_notice_at_ && turn.get<Sampled>()) {
-    used(turn, {"somebody woke it"});
-    return Step{awake, {.code = host_answered, .values = {(turn.now - since_).count()}}};
+  if (const auto* answer = context.get<CommandAnswered>()) return answered(context, *answer);
+  if (suspend_notice_at_ && context.get<Sampled>()) {
+    used(context, {"somebody woke it"});
+    return Step{awake, {.code = host_answered, .values = {(context.now - since_).count()}}};
   }
-  if (turn.now >= until_) {
-    const bool hangs = suspend_notice_at_ && turn.profile.powers_off();
+  if (context.now >= until_) {
+    const bool hangs = suspend_notice_at_ && context.profile.powers_off();
     if (hangs && !power_) return Step{asleep, {.code = presumed_off}};
-    turn.out.effects.emplace_back(TellAgent{CommandKind::cancel});
-    return fail(turn, hangs ? shutdown_timed_out : suspend_timed_out);
+    context.out.effects.emplace_back(TellAgent{CommandKind::cancel});
+    return fail(context, hangs ? shutdown_timed_out : suspend_timed_out);
   }
-  return proven(turn);
+  return proven(context);
 }
 
-PowerMachine::Next PowerMachine::answered(Turn& turn, const CommandAnswered& answer) {
+PowerMachine::Next PowerMachine::answered(Context& context, const CommandAnswered& answer) {
   if (answer.refusal == ports::RefusalKind::too_late) return {};
   switch (answer.kind) {
     case ReplyKind::accepted:
     case ReplyKind::resumed: return {};
     case ReplyKind::going_down:
-      suspend_notice_at_ = turn.now;
-      until_ = std::max(until_, since_ + turn.profile.down_timeout);
+      suspend_notice_at_ = context.now;
+      until_ = std::max(until_, since_ + context.profile.down_timeout);
       asked_power_.reset();
-      turn.out.effects.emplace_back(TellAgent{CommandKind::ack});
+      context.out.effects.emplace_back(TellAgent{CommandKind::ack});
       return {};
     case ReplyKind::refused: break;
   }
@@ -336,9 +339,9 @@ PowerMachine::Next PowerMachine::answered(Turn& turn, const CommandAnswered& ans
   const bool in_use = answer.refusal == ports::RefusalKind::in_use;
   const bool not_now = answer.refusal == ports::RefusalKind::not_now;
   const bool person = answer.refusal == ports::RefusalKind::person;
-  if (!in_use && !not_now && !person) return fail(turn, suspend_refused, answer.detail);
-  not_before_ = turn.now + kAfterInUse;
-  if (person) used(turn, {in_quotes(answer.detail)});
+  if (!in_use && !not_now && !person) return fail(context, suspend_refused, answer.detail);
+  not_before_ = context.now + kAfterInUse;
+  if (person) used(context, {in_quotes(answer.detail)});
   if (person && manual_use_) return Step{awake, *manual_use_};
   return Step{awake,
               {.code = in_use ? suspend_in_use : suspend_not_now,
@@ -348,100 +351,101 @@ PowerMachine::Next PowerMachine::answered(Turn& turn, const CommandAnswered& ans
 
 // Asleep means: the agent sent the suspend notice, the host is unreachable, and `suspend.verify` is
 // satisfied.
-PowerMachine::Next PowerMachine::proven(Turn& turn) {
+PowerMachine::Next PowerMachine::proven(Context& context) {
   if (!suspend_notice_at_) return {};
-  if (const auto* said = turn.get<PowerRead>())
-    return said->power && sleeps(*said->power, turn.profile) ? fell_asleep(turn) : Next{};
-  if (turn.now < verify_at(turn.profile, turn.settings)) return {};
-  if (turn.profile.verify == SuspendCheck::none) return fell_asleep(turn);
-  asked_power_ = turn.now;
-  turn.out.effects.emplace_back(AskPower{});
+  if (const auto* said = context.get<PowerRead>())
+    return said->power && sleeps(*said->power, context.profile) ? fell_asleep(context) : Next{};
+  if (context.now < verify_at(context.profile, context.settings)) return {};
+  if (context.profile.verify == SuspendCheck::none) return fell_asleep(context);
+  asked_power_ = context.now;
+  context.out.effects.emplace_back(AskPower{});
   return {};
 }
 
-PowerMachine::Next PowerMachine::fell_asleep(const Turn& turn) {
+PowerMachine::Next PowerMachine::fell_asleep(const Context& context) {
   refused_ = false;
   failures_ = 0;
-  return Step{asleep, {.code = confirmed_asleep, .values = {(turn.now - since_).count()}}};
+  return Step{asleep, {.code = confirmed_asleep, .values = {(context.now - since_).count()}}};
 }
 
-PowerMachine::Next PowerMachine::on_asleep(Turn& turn) {
-  const Duration slept = turn.now - since_;
-  if (heard(turn)) {
-    if (!test_sleep_ && !woke_by_clock(slept, turn.profile)) used(turn, {"somebody woke it"});
+PowerMachine::Next PowerMachine::on_asleep(Context& context) {
+  const Duration slept = context.now - since_;
+  if (heard(context)) {
+    if (!test_sleep_ && !woke_by_clock(slept, context.profile)) used(context, {"somebody woke it"});
     return Step{awake, {.code = woke_unexpectedly, .values = {slept.count()}}};
   }
-  if (reads_on(turn.profile)) return came_on(turn);
-  if (Next next = wake_if_needed(turn)) return next;
-  poll_power(turn);
+  if (reads_on(context.profile)) return came_on(context);
+  if (Next next = wake_if_needed(context)) return next;
+  poll_power(context);
   return {};
 }
 
-PowerMachine::Next PowerMachine::wake_if_needed(Turn& turn) {
-  const Duration slept = turn.now - since_;
-  if (unknown_) return begin_wake(turn, {.code = host_unknown});
-  if (vms_ > 0) return begin_wake(turn, {.code = host_needed, .values = {vms_}});
-  if (reserve_) return begin_wake(turn, {.code = reserve_wanted});
-  if (wanted_) return begin_wake(turn, {.code = wake_requested});
+PowerMachine::Next PowerMachine::wake_if_needed(Context& context) {
+  const Duration slept = context.now - since_;
+  if (unknown_) return begin_wake(context, {.code = host_unknown});
+  if (vms_ > 0) return begin_wake(context, {.code = host_needed, .values = {vms_}});
+  if (reserve_) return begin_wake(context, {.code = reserve_wanted});
+  if (wanted_) return begin_wake(context, {.code = wake_requested});
   if (!test_sleep_ || slept < *test_sleep_) return {};
-  return begin_wake(turn, {.code = wake_test_waking, .values = {slept.count()}});
+  return begin_wake(context, {.code = wake_test_waking, .values = {slept.count()}});
 }
 
 // A person or the host's clock has switched it on. If its boot fails, people must hear of that.
-PowerMachine::Next PowerMachine::came_on(const Turn& turn) {
-  const bool by_clock = test_sleep_ || woke_by_clock(turn.now - since_, turn.profile);
-  if (!by_clock && turn.settings.manual_grace > Duration{})
-    used(turn, {.how = "somebody switched it on",
-                .until = turn.now + turn.profile.up_takes + turn.settings.manual_grace});
-  waking_.watch(turn.now);
-  until_ = turn.now + turn.profile.up_timeout;
+PowerMachine::Next PowerMachine::came_on(const Context& context) {
+  const bool by_clock = test_sleep_ || woke_by_clock(context.now - since_, context.profile);
+  if (!by_clock && context.settings.manual_grace > Duration{})
+    used(context,
+         {.how = "somebody switched it on",
+          .until = context.now + context.profile.up_takes + context.settings.manual_grace});
+  waking_.watch(context.now);
+  until_ = context.now + context.profile.up_timeout;
   return Step{waking, {.code = power_came_on, .clears_at = until_}};
 }
 
 // Only the agent's info proves that a host is awake, not a BMC. But a host that is on needs no more
 // requests. After the deadline the host is faulty, and VMs use another host.
-PowerMachine::Next PowerMachine::on_waking(Turn& turn) {
-  if (heard(turn)) {
-    if (down_ || !turn.profile.powers_off()) failures_ = 0;
-    return Step{awake, {.code = host_answered, .values = {(turn.now - since_).count()}}};
+PowerMachine::Next PowerMachine::on_waking(Context& context) {
+  if (heard(context)) {
+    if (down_ || !context.profile.powers_off()) failures_ = 0;
+    return Step{awake, {.code = host_answered, .values = {(context.now - since_).count()}}};
   }
-  if (Next failure = give_up_wake(turn)) return failure;
-  poll_power(turn);
+  if (Next failure = give_up_wake(context)) return failure;
+  poll_power(context);
   if (waking_.requests() == 0)
     return power_ && power_ != ports::Power::on ? Next{Step{asleep, {.code = power_asleep}}}
                                                 : Next{};
-  if (reads_on(turn.profile)) return {};
-  const auto* failed = turn.get<WakeFailed>();
-  const auto next = failed ? waking_.failed(turn.now, failed->attempt, turn.profile)
-                           : waking_.go_on(turn.now, turn.profile, turn.settings);
-  if (next) turn.out.effects.emplace_back(*next);
+  if (reads_on(context.profile)) return {};
+  const auto* failed = context.get<WakeFailed>();
+  const auto next = failed ? waking_.failed(context.now, failed->attempt, context.profile)
+                           : waking_.go_on(context.now, context.profile, context.settings);
+  if (next) context.out.effects.emplace_back(*next);
   return {};
 }
 
 // A host that stays off does not get the time for a whole boot.
-PowerMachine::Next PowerMachine::give_up_wake(const Turn& turn) {
-  const bool known = turn.profile.is_watched() && power_ && waking_.requests() > 0;
+PowerMachine::Next PowerMachine::give_up_wake(const Context& context) {
+  const bool known = context.profile.is_watched() && power_ && waking_.requests() > 0;
   const bool stays_off = known && power_ != ports::Power::on;
-  if (turn.now < (stays_off ? since_ + turn.settings.wake_timeout : until_)) return {};
-  if (reads_on(turn.profile)) return fail(turn, boot_timed_out);
-  return fail(turn, wake_timed_out, what_was_tried(turn.profile, waking_));
+  if (context.now < (stays_off ? since_ + context.settings.wake_timeout : until_)) return {};
+  if (reads_on(context.profile)) return fail(context, boot_timed_out);
+  return fail(context, wake_timed_out, what_was_tried(context.profile, waking_));
 }
 
 // A server that answers after a failed shutdown or boot has probably been repaired. While it is
 // on and does not answer, no wake can help.
-PowerMachine::Next PowerMachine::on_faulty(Turn& turn) {
-  if (is_stuck(turn.profile) && heard(turn) && sampled_ > since_) {
-    used(turn, {"it has booted after a fault"});
-    return Step{awake, {.code = host_answered, .values = {(turn.now - since_).count()}}};
+PowerMachine::Next PowerMachine::on_faulty(Context& context) {
+  if (is_stuck(context.profile) && heard(context) && sampled_ > since_) {
+    used(context, {"it has booted after a fault"});
+    return Step{awake, {.code = host_answered, .values = {(context.now - since_).count()}}};
   }
-  poll_power(turn);
-  if (turn.now < until_ || reads_on(turn.profile)) return {};
+  poll_power(context);
+  if (context.now < until_ || reads_on(context.profile)) return {};
   Reason reason{.code = backoff_over, .values = {failures_}};
-  if (heard(turn)) return Step{awake, std::move(reason)};
+  if (heard(context)) return Step{awake, std::move(reason)};
   if (down_) return Step{asleep, std::move(reason)};
   if (power_ == ports::Power::off && suspend_notice_at_)
     return Step{asleep, {.code = power_asleep}};
-  if (suspend_notice_at_) return begin_wake(turn, std::move(reason));
+  if (suspend_notice_at_) return begin_wake(context, std::move(reason));
   return Step{unreachable, std::move(reason)};
 }
 
@@ -495,16 +499,17 @@ Instant PowerMachine::verify_at(const PowerProfile& profile, const PowerSettings
                   asked_power_ ? *asked_power_ + between_reads : quiet);
 }
 
-PowerMachine::Step PowerMachine::begin_wake(Turn& turn, Reason reason) {
-  until_ = turn.now + turn.profile.up_timeout;
+PowerMachine::Step PowerMachine::begin_wake(Context& context, Reason reason) {
+  until_ = context.now + context.profile.up_timeout;
   reason.clears_at = until_;
-  turn.out.effects.emplace_back(waking_.begin(turn.now));
+  context.out.effects.emplace_back(waking_.begin(context.now));
   return {waking, std::move(reason)};
 }
 
-PowerMachine::Step PowerMachine::fail(const Turn& turn, ReasonCode code, std::string detail) {
-  until_ = turn.now + doubled(turn.settings.min_backoff, failures_, turn.settings.max_backoff);
-  failures_ = std::min(failures_ + 1, kMostFailures);
+PowerMachine::Step PowerMachine::fail(const Context& context, ReasonCode code, std::string detail) {
+  until_ =
+      context.now + doubled(context.settings.min_backoff, failures_, context.settings.max_backoff);
+  failures_ = std::min(failures_ + 1, kMaxFailures);
   return {faulty,
           {.code = code, .values = {failures_}, .detail = std::move(detail), .clears_at = until_}};
 }

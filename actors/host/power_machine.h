@@ -146,35 +146,35 @@ class PowerMachine {
     Reason reason;
   };
   using Next = std::optional<Step>;  ///< none: the state does not change
-  struct Turn;                       ///< the data of one call of on()
+  struct Context;                    ///< the data of one call of on()
 
-  void note(const Turn& turn);
-  Next step(Turn& turn);
-  Next on_unreachable(Turn& turn);
-  Next wake_unseen(Turn& turn);
-  Next on_awake(Turn& turn);
-  Next on_suspending(Turn& turn);
-  Next on_asleep(Turn& turn);
-  Next on_waking(Turn& turn);
-  Next on_faulty(Turn& turn);
-  Next on_switched_off(Turn& turn);
-  Next found_off(const Turn& turn);
-  Next came_on(const Turn& turn);
-  Next wake_if_needed(Turn& turn);
-  Next give_up_wake(const Turn& turn);
-  Next missing(const Turn& turn) const;
-  Next answered(Turn& turn, const CommandAnswered& answer);
-  Next proven(Turn& turn);
-  Next fell_asleep(const Turn& turn);
-  Step begin_wake(Turn& turn, Reason reason);
-  Step fail(const Turn& turn, ReasonCode code, std::string detail = {});
-  void used(const Turn& turn, const ManualUse& person);
-  void poll_power(Turn& turn);
+  void note(const Context& context);
+  Next step(Context& context);
+  Next on_unreachable(Context& context);
+  Next wake_unseen(Context& context);
+  Next on_awake(Context& context);
+  Next on_suspending(Context& context);
+  Next on_asleep(Context& context);
+  Next on_waking(Context& context);
+  Next on_faulty(Context& context);
+  Next on_switched_off(Context& context);
+  Next found_off(const Context& context);
+  Next came_on(const Context& context);
+  Next wake_if_needed(Context& context);
+  Next give_up_wake(const Context& context);
+  Next missing(const Context& context) const;
+  Next answered(Context& context, const CommandAnswered& answer);
+  Next proven(Context& context);
+  Next fell_asleep(const Context& context);
+  Step begin_wake(Context& context, Reason reason);
+  Step fail(const Context& context, ReasonCode code, std::string detail = {});
+  void used(const Context& context, const ManualUse& person);
+  void poll_power(Context& context);
   reactor::Instant poll_at(const PowerProfile& profile) const;
   std::optional<Reason> postponed(const PowerProfile& profile) const;
   std::optional<Reason> unneeded(reactor::Instant now, const PowerProfile& profile,
                                  const PowerSettings& settings) const;
-  bool heard(const Turn& turn) const;
+  bool heard(const Context& context) const;
   bool reads_on(const PowerProfile& profile) const;
   bool is_stuck(const PowerProfile& profile) const;
   reactor::Instant unneeded_at(const PowerProfile& profile, const PowerSettings& settings) const;

@@ -17,10 +17,10 @@ constexpr Duration kClockSlack{5'000};
 // accepted sample must have had a time in the future.
 constexpr Duration kLatest{60'000};
 constexpr std::int64_t kSteadySamples = 5, kFrozenSamples = 10;
-constexpr std::int64_t kMostCpuPct = 150;  // of all cores: samples are not exactly one second apart
+constexpr std::int64_t kMaxCpuPct = 150;  // of all cores: samples are not exactly one second apart
 // An idle host may use the same few thousandths of a core every second.
-constexpr std::int64_t kLeastFrozen = 100;       // mcores
-constexpr std::int64_t kMostMissed = 1'000'000;  // samples; limited, so that no product overflows
+constexpr std::int64_t kMinFrozen = 100;        // mcores
+constexpr std::int64_t kMaxMissed = 1'000'000;  // samples; limited, so that no product overflows
 
 /// A hash of all figures of a sample.
 std::int64_t figures_of(const ports::HostSample& sample) {
@@ -32,20 +32,20 @@ std::int64_t figures_of(const ports::HostSample& sample) {
   add(sample.use);
   for (const ports::VmSample& vm : sample.vms)
     add(vm.use);
-  return static_cast<std::int64_t>(sum.value() % std::uint64_t{kMostAmount});
+  return static_cast<std::int64_t>(sum.value() % std::uint64_t{kMaxAmount});
 }
 
 /// Number of samples between two marks.
 template <class Mark>
 std::int64_t missed(const Mark& from, const Mark& to) {
-  return std::min(to.seq - from.seq, kMostMissed);
+  return std::min(to.seq - from.seq, kMaxMissed);
 }
 
 std::int64_t max_cpu(const ports::HostSample& sample) {
-  std::int64_t most = sample.use.cpu.count;
+  std::int64_t max = sample.use.cpu.count;
   for (const ports::VmSample& vm : sample.vms)
-    most = std::max(most, vm.use.cpu.count);
-  return most;
+    max = std::max(max, vm.use.cpu.count);
+  return max;
 }
 
 }  // namespace
@@ -101,9 +101,9 @@ std::optional<Reason> SampleGuard::figure_fault(const ports::HostSample& sample,
   const std::int64_t cpu = max_cpu(sample);
   if (sample.use.cpu.count == 0 && sample.use.memory.count == 0)
     return Reason{.code = samples_zero};
-  if (cores && cpu > *cores * 10 * kMostCpuPct)
+  if (cores && cpu > *cores * 10 * kMaxCpuPct)
     return Reason{.code = samples_too_much, .values = {cpu, *cores}};
-  if (same_ >= kFrozenSamples && cpu >= kLeastFrozen)
+  if (same_ >= kFrozenSamples && cpu >= kMinFrozen)
     return Reason{.code = samples_frozen, .values = {same_}};
   return std::nullopt;
 }

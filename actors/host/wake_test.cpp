@@ -15,10 +15,10 @@ void HostActor::ask_wake_test() {
   if (record_.alarm_works()) edit_record().set_alarm_works(std::nullopt);
 }
 
-void HostActor::cancel_wake_test(const HostTurn& turn, std::string why) {
+void HostActor::cancel_wake_test(const HostContext& context, std::string why) {
   test_ = WakeTest::none;
   test_alarm_.reset();
-  report(turn, {.code = wake_test_impossible, .detail = std::move(why)});
+  report(context, {.code = wake_test_impossible, .detail = std::move(why)});
 }
 
 bool HostActor::must_test_alarm() const {
@@ -27,18 +27,18 @@ bool HostActor::must_test_alarm() const {
 
 // An operator may also test a host that sleeps already, or that stays awake for a while. The test
 // of the clock that follows a test waits for a person who uses the host.
-bool HostActor::may_begin_test(const HostTurn& turn) const {
-  const PowerSettings& power = turn.settings.power;
-  const bool idle = power_.idle(turn.now, profile_, power).has_value();
-  if (test_alarm_ && power_.used_until() > turn.now) return false;
-  if (test_ == WakeTest::asked) return idle || state() == asleep || left_awake(turn.now, power);
+bool HostActor::may_begin_test(const HostContext& context) const {
+  const PowerSettings& power = context.settings.power;
+  const bool idle = power_.idle(context.now, profile_, power).has_value();
+  if (test_alarm_ && power_.used_until() > context.now) return false;
+  if (test_ == WakeTest::asked) return idle || state() == asleep || left_awake(context.now, power);
   return idle && test_ == WakeTest::none && power.wake_test == WakeTestMode::required &&
-         (!record_.proven(turn.now, power) || must_test_alarm()) && turn.now >= test_at_;
+         (!record_.proven(context.now, power) || must_test_alarm()) && context.now >= test_at_;
 }
 
-void HostActor::begin_test(const HostTurn& turn) {
-  const PowerSettings& power = turn.settings.power;
-  if (test_ == WakeTest::none && record_.proven(turn.now, power)) test_alarm_.emplace();
+void HostActor::begin_test(const HostContext& context) {
+  const PowerSettings& power = context.settings.power;
+  if (test_ == WakeTest::none && record_.proven(context.now, power)) test_alarm_.emplace();
   // The alarm must ring after the shutdown.
   if (test_alarm_) test_alarm_ = 2 * profile_.down_takes + power.wake_test_sleep;
   test_ = WakeTest::running;
@@ -54,11 +54,11 @@ std::optional<Duration> HostActor::test_sleep(const PowerSettings& settings) con
 
 // `woke_in`: the host has slept, and nemuri has woken it. After a failed test the host waits long,
 // so that other hosts get their turn.
-void HostActor::judge_test(const HostTurn& turn, const HostChanged& change,
+void HostActor::judge_test(const HostContext& context, const HostChanged& change,
                            std::optional<Duration> woke_in) {
   const auto& [from, to, why] = change;
   const bool of_alarm = test_alarm_.has_value();
-  if (of_alarm && from == asleep) judge_alarm(turn, change);
+  if (of_alarm && from == asleep) judge_alarm(context, change);
   if (to == suspending || to == asleep || to == waking) return;
   test_ = WakeTest::none;
   test_alarm_.reset();
@@ -67,20 +67,20 @@ void HostActor::judge_test(const HostTurn& turn, const HostChanged& change,
     const bool goes_on = must_test_alarm();
     if (goes_on) std::tie(test_, test_alarm_) = std::pair{WakeTest::asked, Duration{}};
     const auto method = wake_method_name(config_.wake_methods, power_.last_wake().method());
-    return report(turn, {wake_test_passed, {woke_in->count(), goes_on ? 1 : 0}, {}, method});
+    return report(context, {wake_test_passed, {woke_in->count(), goes_on ? 1 : 0}, {}, method});
   }
   if (why.code != host_answered && why.code != woke_unexpectedly) return;
-  test_at_ = turn.now + turn.settings.power.max_backoff;
-  report(turn, {.code = wake_test_failed, .clears_at = test_at_});
+  test_at_ = context.now + context.settings.power.max_backoff;
+  report(context, {.code = wake_test_failed, .clears_at = test_at_});
 }
 
-void HostActor::judge_alarm(const HostTurn& turn, const HostChanged& change) {
+void HostActor::judge_alarm(const HostContext& context, const HostChanged& change) {
   const ReasonCode code = change.reason.code;
   const bool works = code == power_came_on || code == woke_unexpectedly;
   if (!works && code != wake_test_waking)
-    return report(turn, {.code = wake_test_impossible, .detail = "the host is needed"});
+    return report(context, {.code = wake_test_impossible, .detail = "the host is needed"});
   edit_record().set_alarm_works(works);
-  report(turn, {works ? alarm_works : alarm_fails});
+  report(context, {works ? alarm_works : alarm_fails});
 }
 
 }  // namespace actors

@@ -49,17 +49,17 @@ std::span<const VmId> HostRecord::probe_vms() const {
 }
 
 void HostRecord::add_probe_vm(const VmId& vm) {
-  constexpr std::size_t kMost = 4;
+  constexpr std::size_t kMax = 4;
   std::vector<VmId>& all = probe_vms_ ? *probe_vms_ : probe_vms_.emplace();
   std::erase(all, vm);
-  if (all.size() >= kMost) all.erase(all.begin());
+  if (all.size() >= kMax) all.erase(all.begin());
   all.push_back(vm);
 }
 
 void HostRecord::went_down(Instant now) {
   std::vector<Instant>& times = slept_at_ ? *slept_at_ : slept_at_.emplace();
   std::erase_if(times, [&](Instant then) { return now - then >= kCycleWindow; });
-  if (std::ssize(times) >= kMostCyclesPerDay) times.erase(times.begin());
+  if (std::ssize(times) >= kMaxCyclesPerDay) times.erase(times.begin());
   times.push_back(now);
 }
 

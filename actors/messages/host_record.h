@@ -40,7 +40,7 @@ struct WakeMethodRecord {
 };
 
 /// The highest value of `power.max_cycles_per_day`.
-inline constexpr std::int64_t kMostCyclesPerDay = 48;
+inline constexpr std::int64_t kMaxCyclesPerDay = 48;
 
 /// What nemuri last knew for certain about a host's power. A later controller needs it to tell who
 /// took the host down, because the agent's last report can be lost or overwritten.

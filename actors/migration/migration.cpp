@@ -31,48 +31,49 @@ Migration Migration::adopted(MigrationPlan plan, Found how, Instant now, bool en
 MigrationOutcome Migration::on(Instant now, const MigrationSettings& settings,
                                const MigrationEvent& event) {
   if (over()) return {};
-  Turn turn{now, settings, event};
-  std::visit([&](const auto& known) { record(known, turn); }, event);
-  reconcile(turn);
-  return std::move(turn.out);
+  Context context{now, settings, event};
+  std::visit([&](const auto& known) { record(known, context); }, event);
+  reconcile(context);
+  return std::move(context.out);
 }
 
 // All changes of phase happen below this function. A migration can end in any phase.
-void Migration::reconcile(Turn& turn) {
-  conclude(turn);
-  std::visit([&](auto& current) { step(current, turn); }, phase_);
-  if (turn.get<reactor::Tick>() && !over() && unclear_since_ && turn.now >= poll_at_) poll(turn);
+void Migration::reconcile(Context& context) {
+  conclude(context);
+  std::visit([&](auto& current) { step(current, context); }, phase_);
+  if (context.get<reactor::Tick>() && !over() && unclear_since_ && context.now >= poll_at_)
+    poll(context);
 }
 
 // After an error the migration may still complete (libvirt.md §2 C2, C3). If the target's copy
 // vanished while the two libvirts were connected, libvirt had no reason to destroy it.
-void Migration::record(const CallEnded& event, Turn& turn) {
+void Migration::record(const CallEnded& event, Context& context) {
   call_ = evidence_.source.switched ? Call::over_after_switch : Call::over;
   if (event.error && !aborted_) cause_ = event.error->detail;
   if (event.error && event.error->code == reactor::Errc::vanished) evidence_.suspicious_stop = true;
-  poll_soon(turn);
+  poll_soon(context);
 }
 
 // A destroy that fails after the time limit is the last one. An earlier failure does not end the
 // attempts, because its cause may be gone soon. Waiting for Redis or a host has no time limit.
-void Migration::record(const ActFailed& event, Turn& turn) {
+void Migration::record(const ActFailed& event, Context& context) {
   if (event.code == reactor::Errc::busy || (event.unreachable && !is<phase::Restarting>()))
     remains_since_.reset();
-  if (event.act == ports::DomainAct::destroy) destroying_ = remains_too_long(turn);
-  if (remains_too_long(turn)) poll_soon(turn);
+  if (event.act == ports::DomainAct::destroy) destroying_ = remains_too_long(context);
+  if (remains_too_long(context)) poll_soon(context);
 }
 
 // If somebody pauses a VM during its migration, libvirt lets it run again at the end. So abort the
 // migration, and later pause the VM again wherever it is.
-void Migration::record(const EventReceived& event, Turn& turn) {
+void Migration::record(const EventReceived& event, Context& context) {
   const bool was_paused = evidence_.source.paused;
-  evidence_.record(turn.now, event, is<phase::Restarting>());
-  if (evidence_.source.paused && !was_paused) abort("its owner paused it", turn);
+  evidence_.record(context.now, event, is<phase::Restarting>());
+  if (evidence_.source.paused && !was_paused) abort("its owner paused it", context);
   const auto from = [&](End end, DomainEvent what) {
     return event.end == end && event.domain_event == what;
   };
   if (from(End::target, DomainEvent::resumed_migrated)) {  // the source's last event may get lost
-    poll_at_ = turn.now + turn.settings.poll_interval;
+    poll_at_ = context.now + context.settings.poll_interval;
     if (!unclear_since_) unclear_since_ = poll_at_;
   }
   if (shutoff_of(event) || from(End::source, DomainEvent::postcopy_failed_source) ||
@@ -80,79 +81,79 @@ void Migration::record(const EventReceived& event, Turn& turn) {
       from(End::target, DomainEvent::stopped_failed) ||
       (from(End::source, DomainEvent::started) && is<phase::Restarting>()) ||
       (from(End::source, DomainEvent::suspended_migrating) && call_ != Call::running))
-    poll_soon(turn);
+    poll_soon(context);
 }
 
-void Migration::record(const Polled& event, Turn& turn) {
+void Migration::record(const Polled& event, Context& context) {
   evidence_.record(event, is<phase::Restarting>());
-  turn.polled = evidence_.source.state && evidence_.target.state;
+  context.polled = evidence_.source.state && evidence_.target.state;
   if (event.end != End::source || !event.state) return;
   const bool rests = call_ != Call::running && runs_here(source()) && !event.job;
   if (source_rests_ < 2) source_rests_ = rests ? source_rests_ + 1 : 0;
   // Do not wait for the target's answer, which may never come.
   if (evidence_.source.paused && !event.job && source() == DomainState::running_canceled)
-    turn.ask(MigrationEffect::suspend_source);
+    context.ask(MigrationEffect::suspend_source);
 }
 
-void Migration::record(const Searched& event, Turn& turn) {
+void Migration::record(const Searched& event, Context& context) {
   if (event.old_end || event.ended_on) evidence_.intervention = true;
   const bool nowhere = !event.found_on && !event.ended_on && !event.unreachable;
   if (suspected_ >= Suspicion::lost) suspected_ = nowhere ? Suspicion::nowhere : Suspicion::lost;
-  turn.polled = nowhere && evidence_.source.state && evidence_.target.state;
-  if (nowhere && !turn.polled) poll_soon(turn);
+  context.polled = nowhere && evidence_.source.state && evidence_.target.state;
+  if (nowhere && !context.polled) poll_soon(context);
 }
 
-void Migration::record(const StartedElsewhere& event, Turn& turn) {
+void Migration::record(const StartedElsewhere& event, Context& context) {
   evidence_.intervention = true;
   if (evidence_.ran_on) return;
   evidence_.ran_on = event.host;
-  turn.ask(MigrationEffect::save_third_host);
+  context.ask(MigrationEffect::save_third_host);
 }
 
-void Migration::record(const EndDisconnected& event, Turn& turn) {
+void Migration::record(const EndDisconnected& event, Context& context) {
   evidence_.at(event.end).missed_events = true;
-  poll_soon(turn);
+  poll_soon(context);
 }
 
 // Always asks both hosts, so that no decision mixes old and new states.
-void Migration::poll(Turn& turn) {
+void Migration::poll(Context& context) {
   constexpr std::int64_t kSlower = 10;
-  const auto* recovery = std::get_if<phase::Recovering>(&phase_);
-  const bool waits = recovery ? !recovery->at_work() && !recovery->progresses() : broken();
-  poll_at_ = turn.now + turn.settings.poll_interval * (waits ? kSlower : 1);
+  const auto* resume = std::get_if<phase::Recovering>(&phase_);
+  const bool waits = resume ? !resume->at_work() && !resume->progresses() : broken();
+  poll_at_ = context.now + context.settings.poll_interval * (waits ? kSlower : 1);
   forget_poll();
-  turn.ask(MigrationEffect::poll_source);
-  turn.ask(MigrationEffect::poll_target);
-  const Duration unclear = turn.now - *unclear_since_;
-  if (unclear < turn.settings.status_timeout || broken() || is<phase::Preparing>()) return;
+  context.ask(MigrationEffect::poll_source);
+  context.ask(MigrationEffect::poll_target);
+  const Duration unclear = context.now - *unclear_since_;
+  if (unclear < context.settings.status_timeout || broken() || is<phase::Preparing>()) return;
   // An owner's pause looks like the pause before the switch. So after our abort, report a broken
   // postcopy only if a host showed the switch.
   const bool at_source = evidence_.was_complete(End::source) ||
                          (aborted_ && !evidence_.switched() && !evidence_.source.complete);
   const Code code = at_source ? Code::in_doubt : Code::broken_in_postcopy;
-  enter(phase::Recovering{}, {code, {unclear.count()}, plan_.source.text, cause_}, turn);
+  enter(phase::Recovering{}, {code, {unclear.count()}, plan_.source.text, cause_}, context);
 }
 
-void Migration::poll_soon(const Turn& turn) {
-  unclear_since_ = std::min(unclear_since_.value_or(turn.now), turn.now);
-  poll_at_ = std::min(poll_at_, turn.now);
+void Migration::poll_soon(const Context& context) {
+  unclear_since_ = std::min(unclear_since_.value_or(context.now), context.now);
+  poll_at_ = std::min(poll_at_, context.now);
 }
 
-void Migration::abort(std::string cause, Turn& turn) {
+void Migration::abort(std::string cause, Context& context) {
   aborted_ = true;
   cause_ = std::move(cause);
-  turn.ask(MigrationEffect::abort);
+  context.ask(MigrationEffect::abort);
 }
 
-void Migration::enter(phase::Any next, Reason why, Turn& turn) {
-  if (auto* finished = std::get_if<phase::Finished>(&next)) finished->at = turn.now;
+void Migration::enter(phase::Any next, Reason why, Context& context) {
+  if (auto* finished = std::get_if<phase::Finished>(&next)) finished->at = context.now;
   phase_ = std::move(next);
-  report(std::move(why), turn);
+  report(std::move(why), context);
 }
 
-void Migration::report(Reason why, Turn& turn) {
+void Migration::report(Reason why, Context& context) {
   reason_ = why;
-  turn.out.changes.push_back({std::exchange(reported_, phase()), phase(), std::move(why)});
+  context.out.changes.push_back({std::exchange(reported_, phase()), phase(), std::move(why)});
 }
 
 Phase Migration::phase() const {
@@ -161,8 +162,8 @@ Phase Migration::phase() const {
   if (is<phase::Postcopy>()) return evidence_.target.switched ? Phase::resumed : Phase::switched;
   if (is<phase::Restarting>()) return Phase::restarting;
   if (over()) return result().result;
-  const auto* recovery = std::get_if<phase::Recovering>(&phase_);
-  return recovery && recovery->progresses() ? Phase::recovering : Phase::stranded;
+  const auto* resume = std::get_if<phase::Recovering>(&phase_);
+  return resume && resume->progresses() ? Phase::recovering : Phase::stranded;
 }
 
 bool Migration::broken() const {
@@ -170,9 +171,9 @@ bool Migration::broken() const {
 }
 
 bool Migration::repairs_itself() const {
-  const auto* recovery = std::get_if<phase::Recovering>(&phase_);
-  if (!recovery) return is<phase::Restarting>();
-  return recovery->progresses() || (recovery->at_work() && !recovery->operator_told());
+  const auto* resume = std::get_if<phase::Recovering>(&phase_);
+  if (!resume) return is<phase::Restarting>();
+  return resume->progresses() || (resume->at_work() && !resume->operator_told());
 }
 
 // libvirt reports a VM as migrating while it starts, and after a paused VM was saved and restored.

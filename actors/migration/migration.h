@@ -128,7 +128,7 @@ class Migration {
     return std::array{"none"sv, "arrived"sv, "duplicate"sv, "lost"sv, "nowhere"sv};
   }
   /// The data of one call of on().
-  struct Turn {
+  struct Context {
     reactor::Instant now;
     const MigrationSettings& settings;
     const MigrationEvent& event;
@@ -151,55 +151,55 @@ class Migration {
   ports::DomainState source() const { return *evidence_.source.state; }
   ports::DomainState target() const;
 
-  void record(const CallEnded& event, Turn& turn);
-  void record(const ActFailed& event, Turn& turn);
-  void record(const EventReceived& event, Turn& turn);
-  void record(const Polled& event, Turn& turn);
-  void record(const Searched& event, Turn& turn);
-  void record(const StartedElsewhere& event, Turn& turn);
-  void record(const Counted& event, Turn&) { stats_ = event.stats; }
-  void record(const EndDisconnected& event, Turn& turn);
-  void record(const auto&, Turn&) {}  // the answers that only one phase waits for
-  void reconcile(Turn& turn);
-  void poll(Turn& turn);
-  void poll_soon(const Turn& turn);
+  void record(const CallEnded& event, Context& context);
+  void record(const ActFailed& event, Context& context);
+  void record(const EventReceived& event, Context& context);
+  void record(const Polled& event, Context& context);
+  void record(const Searched& event, Context& context);
+  void record(const StartedElsewhere& event, Context& context);
+  void record(const Counted& event, Context&) { stats_ = event.stats; }
+  void record(const EndDisconnected& event, Context& context);
+  void record(const auto&, Context&) {}  // the answers that only one phase waits for
+  void reconcile(Context& context);
+  void poll(Context& context);
+  void poll_soon(const Context& context);
   void forget_poll() { evidence_.source.state = evidence_.target.state = std::nullopt; }
-  void abort(std::string cause, Turn& turn);
-  void enter(phase::Any next, Reason why, Turn& turn);
-  void report(Reason why, Turn& turn);
+  void abort(std::string cause, Context& context);
+  void enter(phase::Any next, Reason why, Context& context);
+  void report(Reason why, Context& context);
 
   // phases.cpp. A step must not use its phase's data after it has entered another phase.
-  void step(phase::Preparing&, Turn& turn);
-  void step(phase::Copying& copying, Turn& turn);
-  void step(phase::Postcopy&, Turn& turn);
-  void step(phase::Recovering& recovery, Turn& turn);
-  void step(phase::Duplicate& duplicate, Turn& turn);
-  void step(phase::Outdated&, Turn& turn);
-  void step(phase::Restarting& restarting, Turn& turn);
-  void step(phase::Finished&, Turn&) {}
-  void keep_to_limit(phase::Copying& copying, ports::MigrationMode mode, Turn& turn);
-  void take_answers(Recovery& recovery, Turn& turn);
-  void take_step(const Recovery& recovery, RecoveryStep step, Turn& turn);
-  void go_on(Restart& restart, Turn& turn);
-  void take_step(RestartStep step, Turn& turn);
+  void step(phase::Preparing&, Context& context);
+  void step(phase::Copying& copying, Context& context);
+  void step(phase::Postcopy&, Context& context);
+  void step(phase::Recovering& resume, Context& context);
+  void step(phase::Duplicate& duplicate, Context& context);
+  void step(phase::Outdated&, Context& context);
+  void step(phase::Restarting& restarting, Context& context);
+  void step(phase::Finished&, Context&) {}
+  void keep_to_limit(phase::Copying& copying, ports::MigrationMode mode, Context& context);
+  void take_answers(PostcopyResume& resume, Context& context);
+  void take_step(const PostcopyResume& resume, ResumeStep step, Context& context);
+  void go_on(Restart& restart, Context& context);
+  void take_step(RestartStep step, Context& context);
 
   // outcome.cpp
-  void conclude(Turn& turn);
-  void conclude(const reactor::Error& error, Turn& turn);
-  void conclude_from_poll(Turn& turn);
-  bool confirmed(Suspicion suspicion, const Turn& turn);
-  bool searched(Turn& turn);
-  void wait_for(const HostId& third, Turn& turn);
-  void found_duplicate(Turn& turn);
-  void found_lost(Turn& turn);
+  void conclude(Context& context);
+  void conclude(const reactor::Error& error, Context& context);
+  void conclude_from_poll(Context& context);
+  bool confirmed(Suspicion suspicion, const Context& context);
+  bool searched(Context& context);
+  void wait_for(const HostId& third, Context& context);
+  void found_duplicate(Context& context);
+  void found_lost(Context& context);
   std::optional<std::string> why_not_restart() const;
-  void stopped(const HostId& host, ports::ShutoffReason how, Turn& turn);
-  bool destroy_remains(Turn& turn);
-  bool remains_too_long(const Turn& turn) const;
-  void arrive(Turn& turn);
-  void fail(Turn& turn);
-  void lose(std::string why, Turn& turn);
-  void taken(const HostId& host, Turn& turn);
+  void stopped(const HostId& host, ports::ShutoffReason how, Context& context);
+  bool destroy_remains(Context& context);
+  bool remains_too_long(const Context& context) const;
+  void arrive(Context& context);
+  void fail(Context& context);
+  void lose(std::string why, Context& context);
+  void taken(const HostId& host, Context& context);
 
   MigrationPlan plan_;
   Found found_ = Found::begun;

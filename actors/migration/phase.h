@@ -1,7 +1,7 @@
 // The phases of a migration, each with its own data. Source: design.md §7.
 #pragma once
 
-#include "actors/migration/recovery.h"
+#include "actors/migration/postcopy_resume.h"
 #include "actors/migration/restart.h"
 
 namespace actors {
@@ -44,7 +44,7 @@ struct Postcopy {
   static constexpr auto kKind = "postcopy"sv;
   static void fields(auto&, auto&) {}
 };
-struct Recovering : Recovery {
+struct Recovering : PostcopyResume {
   static constexpr auto kKind = "recovering"sv;
 };
 /// The complete VM is on both hosts. An operator must choose one copy.

@@ -30,177 +30,179 @@ Reason progress(const MigrationPlan& plan, const Evidence& evidence, const Migra
 
 }  // namespace
 
-void Migration::step(phase::Preparing&, Turn& turn) {
-  if (turn.get<Begin>()) {
-    began_at_ = turn.now;
-    turn.ask(MigrationEffect::save_definition);
-  } else if (const auto* saved = turn.get<DefinitionSaved>(); saved && saved->error) {
+void Migration::step(phase::Preparing&, Context& context) {
+  if (context.get<Begin>()) {
+    began_at_ = context.now;
+    context.ask(MigrationEffect::save_definition);
+  } else if (const auto* saved = context.get<DefinitionSaved>(); saved && saved->error) {
     cause_ = *saved->error;
-    fail(turn);
+    fail(context);
   } else if (saved) {
-    enter(phase::Copying{}, {.code = Code::definition_saved}, turn);
-    turn.ask(MigrationEffect::call);
+    enter(phase::Copying{}, {.code = Code::definition_saved}, context);
+    context.ask(MigrationEffect::call);
   }
 }
 
 // Without our call nothing switches the migration, and a postcopy is very slow before the switch.
 // libvirt refuses if this is no postcopy or has not begun to copy, so try several times. For a
 // paused VM, the driver does not switch. It only asks who paused the VM.
-void Migration::step(phase::Copying& copying, Turn& turn) {
+void Migration::step(phase::Copying& copying, Context& context) {
   constexpr std::int64_t kSwitches = 10;
   if (evidence_.switched())
-    return enter(phase::Postcopy{}, progress(plan_, evidence_, turn.event), turn);
-  const MigrationMode mode = found_ == Found::begun ? plan_.mode : turn.settings.mode;
-  if (turn.get<Tick>()) keep_to_limit(copying, mode, turn);
-  if (!turn.polled || call_ == Call::running || !evidence_.source.job) return;
+    return enter(phase::Postcopy{}, progress(plan_, evidence_, context.event), context);
+  const MigrationMode mode = found_ == Found::begun ? plan_.mode : context.settings.mode;
+  if (context.get<Tick>()) keep_to_limit(copying, mode, context);
+  if (!context.polled || call_ == Call::running || !evidence_.source.job) return;
   const bool slow = mode == MigrationMode::postcopy && copying.switches < kSwitches;
   const bool paused = source() == DomainState::paused_migrating && !evidence_.source.paused;
   if (slow) ++copying.switches;
-  if (slow || paused) turn.ask(MigrationEffect::switch_over);
+  if (slow || paused) context.ask(MigrationEffect::switch_over);
 }
 
 // Aborts or switches a precopy that exceeds its time limit. If a postcopy does not switch in time,
 // we only report it: libvirt cannot abort a migration while the source waits for the target's QEMU
 // to start.
-void Migration::keep_to_limit(phase::Copying& copying, MigrationMode mode, Turn& turn) {
+void Migration::keep_to_limit(phase::Copying& copying, MigrationMode mode, Context& context) {
   constexpr std::int64_t kKibPerGib = 1 << 20;
   constexpr Duration kActAgain{10'000};  // a request may get lost
   const Duration limit =
       plan_.mode == MigrationMode::postcopy
-          ? turn.settings.status_timeout
-          : turn.settings.precopy_timeout_per_gib * plan_.memory.count / kKibPerGib;
-  if (turn.now < copying.act_again_at.value_or(began_at_ + limit)) return;
-  const bool first = !std::exchange(copying.act_again_at, turn.now + kActAgain);
+          ? context.settings.status_timeout
+          : context.settings.precopy_timeout_per_gib * plan_.memory.count / kKibPerGib;
+  if (context.now < copying.act_again_at.value_or(began_at_ + limit)) return;
+  const bool first = !std::exchange(copying.act_again_at, context.now + kActAgain);
   if (is_switched(plan_.mode)) {
-    if (first) report({Code::switch_overdue, {limit.count()}, plan_.target.text}, turn);
+    if (first) report({Code::switch_overdue, {limit.count()}, plan_.target.text}, context);
   } else if (mode == MigrationMode::precopy_then_postcopy) {
-    turn.ask(MigrationEffect::switch_over);
-    if (first) report({Code::switched_at_limit, {limit.count()}}, turn);
+    context.ask(MigrationEffect::switch_over);
+    if (first) report({Code::switched_at_limit, {limit.count()}}, context);
   } else {
-    abort(to_text({Code::precopy_too_long, {limit.count()}}), turn);
+    abort(to_text({Code::precopy_too_long, {limit.count()}}), context);
   }
 }
 
 // libvirt reports nothing if QEMU hangs in the switch, so the switch has a time limit.
-void Migration::step(phase::Postcopy&, Turn& turn) {
-  if (phase() != reported_) report(progress(plan_, evidence_, turn.event), turn);
+void Migration::step(phase::Postcopy&, Context& context) {
+  if (phase() != reported_) report(progress(plan_, evidence_, context.event), context);
   const auto& stopped_at = evidence_.source.handover_at;
-  const bool late = stopped_at && turn.now - *stopped_at >= turn.settings.status_timeout;
-  if (late && !evidence_.target.switched && !unclear_since_) poll_soon(turn);
+  const bool late = stopped_at && context.now - *stopped_at >= context.settings.status_timeout;
+  if (late && !evidence_.target.switched && !unclear_since_) poll_soon(context);
 }
 
-void Migration::step(phase::Recovering& recovery, Turn& turn) {
-  take_answers(recovery, turn);
-  if (turn.get<Tick>()) take_step(recovery, recovery.waited(turn.now, turn.settings), turn);
-  if (!turn.polled) return;
-  if (!recovery.progresses() && runs_here(source()) && evidence_.source.job)
-    return enter(phase::Copying{}, {Code::status_checked, {}, plan_.source.text, "copying"}, turn);
-  if (!recovery.progresses() && evidence_.ran_on && are_halves(source(), target()))
-    return enter(phase::Outdated{}, {Code::ran_meanwhile, {}, evidence_.ran_on->text}, turn);
+void Migration::step(phase::Recovering& resume, Context& context) {
+  take_answers(resume, context);
+  if (context.get<Tick>()) take_step(resume, resume.waited(context.now, context.settings), context);
+  if (!context.polled) return;
+  if (!resume.progresses() && runs_here(source()) && evidence_.source.job)
+    return enter(phase::Copying{}, {Code::status_checked, {}, plan_.source.text, "copying"},
+                 context);
+  if (!resume.progresses() && evidence_.ran_on && are_halves(source(), target()))
+    return enter(phase::Outdated{}, {Code::ran_meanwhile, {}, evidence_.ran_on->text}, context);
   // In an adopted migration, a working copy on the target may belong to another source.
   const bool unsure =
-      found_ == Found::begun && (evidence_.target.missed_events || recovery.tries() > 0);
+      found_ == Found::begun && (evidence_.target.missed_events || resume.tries() > 0);
   const BothEnds ends{source(), target(), evidence_.source.job, unsure};
-  take_step(recovery, recovery.polled(turn.now, turn.settings, ends), turn);
+  take_step(resume, resume.polled(context.now, context.settings, ends), context);
 }
 
 // After a failed resume the migration may still continue. After its connection was closed, the
 // target reports the failure. So poll after both answers.
-void Migration::take_answers(Recovery& recovery, Turn& turn) {
-  if (const auto* sent = turn.get<CloseSent>()) recovery.command_sent(sent->command);
-  if (const auto* resume = turn.get<ResumeEnded>()) {
-    poll_soon(turn);
-    if (!resume->error || !recovery.resuming()) return;
-    const std::vector attempt{recovery.tries(), turn.settings.resume_tries};
-    recovery.failed(turn.now, turn.settings, resume->error->code != reactor::Errc::busy);
-    report({Code::resume_failed, attempt, {}, resume->error->detail}, turn);
+void Migration::take_answers(PostcopyResume& resume, Context& context) {
+  if (const auto* sent = context.get<CloseSent>()) resume.command_sent(sent->command);
+  if (const auto* ended = context.get<ResumeEnded>()) {
+    poll_soon(context);
+    if (!ended->error || !resume.resuming()) return;
+    const std::vector attempt{resume.tries(), context.settings.resume_tries};
+    resume.failed(context.now, context.settings, ended->error->code != reactor::Errc::busy);
+    report({Code::resume_failed, attempt, {}, ended->error->detail}, context);
   }
-  const auto* agent = turn.get<CloseAnswered>();
-  if (!agent || recovery.progresses() || (agent->answered && recovery.is_old(agent->command)))
-    return;
-  if (agent->why_not && recovery.commands() > 0 && !recovery.operator_told())
-    report({Code::not_ended, {}, plan_.target.text, *agent->why_not}, turn);
-  agent->answered ? recovery.answered(!agent->why_not) : recovery.command_not_sent();
-  poll_soon(turn);
+  const auto* agent = context.get<CloseAnswered>();
+  if (!agent || resume.progresses() || (agent->answered && resume.is_old(agent->command))) return;
+  if (agent->why_not && resume.commands() > 0 && !resume.operator_told())
+    report({Code::not_ended, {}, plan_.target.text, *agent->why_not}, context);
+  agent->answered ? resume.answered(!agent->why_not) : resume.command_not_sent();
+  poll_soon(context);
 }
 
-void Migration::take_step(const Recovery& recovery, RecoveryStep step, Turn& turn) {
-  const auto say = [&](Code code, std::int64_t n) { report({code, {n}, plan_.target.text}, turn); };
-  const std::int64_t limit = turn.settings.resume_timeout.count();
-  const std::int64_t waited = recovery.half_open_for(turn.now).count();
+void Migration::take_step(const PostcopyResume& resume, ResumeStep step, Context& context) {
+  const auto say = [&](Code code, std::int64_t n) {
+    report({code, {n}, plan_.target.text}, context);
+  };
+  const std::int64_t limit = context.settings.resume_timeout.count();
+  const std::int64_t waited = resume.half_open_for(context.now).count();
   switch (step) {
-    case RecoveryStep::wait: return;
-    case RecoveryStep::tell_stuck: return say(Code::resume_stuck, limit);
-    case RecoveryStep::tell_slow: return say(Code::resume_slow, limit);
-    case RecoveryStep::tell_waits: return say(Code::migration_hangs, limit);
-    case RecoveryStep::tell_half_open: return say(Code::half_open, waited);
-    case RecoveryStep::give_up: return say(Code::needs_operator, recovery.tries());
-    case RecoveryStep::pause_source: return turn.ask(MigrationEffect::pause_source);
-    case RecoveryStep::resume:
-      report({Code::resuming, {recovery.tries(), turn.settings.resume_tries}}, turn);
-      return turn.ask(MigrationEffect::resume);
-    case RecoveryStep::end_incoming:
-    case RecoveryStep::pause_and_end:
-      if (recovery.commands() == 1) say(Code::half_open_ended, waited);
-      turn.ask(MigrationEffect::end_incoming);
-      if (step == RecoveryStep::pause_and_end) turn.ask(MigrationEffect::pause_source);
+    case ResumeStep::wait: return;
+    case ResumeStep::tell_stuck: return say(Code::resume_stuck, limit);
+    case ResumeStep::tell_slow: return say(Code::resume_slow, limit);
+    case ResumeStep::tell_waits: return say(Code::migration_hangs, limit);
+    case ResumeStep::tell_half_open: return say(Code::half_open, waited);
+    case ResumeStep::give_up: return say(Code::needs_operator, resume.tries());
+    case ResumeStep::pause_source: return context.ask(MigrationEffect::pause_source);
+    case ResumeStep::resume:
+      report({Code::resuming, {resume.tries(), context.settings.resume_tries}}, context);
+      return context.ask(MigrationEffect::resume);
+    case ResumeStep::end_incoming:
+    case ResumeStep::pause_and_end:
+      if (resume.commands() == 1) say(Code::half_open_ended, waited);
+      context.ask(MigrationEffect::end_incoming);
+      if (step == ResumeStep::pause_and_end) context.ask(MigrationEffect::pause_source);
   }
 }
 
 // Two running copies can destroy the VM's disk. libvirt continues with the copy on the source.
-void Migration::step(phase::Duplicate& duplicate, Turn& turn) {
-  if (!turn.polled || suspected_ != Suspicion::duplicate) return;
+void Migration::step(phase::Duplicate& duplicate, Context& context) {
+  if (!context.polled || suspected_ != Suspicion::duplicate) return;
   if (target() == DomainState::paused) duplicate.target_paused = true;
-  if (!duplicate.target_paused) turn.ask(MigrationEffect::suspend_target);
+  if (!duplicate.target_paused) context.ask(MigrationEffect::suspend_target);
 }
 
 // Saves the cause again, in case Redis was unreachable the first time.
-void Migration::step(phase::Outdated&, Turn& turn) {
-  if (turn.polled) turn.ask(MigrationEffect::save_third_host);
+void Migration::step(phase::Outdated&, Context& context) {
+  if (context.polled) context.ask(MigrationEffect::save_third_host);
 }
 
-void Migration::step(phase::Restarting& restarting, Turn& turn) {
+void Migration::step(phase::Restarting& restarting, Context& context) {
   auto& [steps, overdue_at] = restarting;
-  if (overdue_at && turn.now >= *overdue_at) {
+  if (overdue_at && context.now >= *overdue_at) {
     overdue_at.reset();
-    report({Code::migration_hangs, {turn.settings.resume_timeout.count()}, plan_.target.text},
-           turn);
+    report({Code::migration_hangs, {context.settings.resume_timeout.count()}, plan_.target.text},
+           context);
   }
-  if (const auto* gap = turn.get<EndDisconnected>()) steps.unheard(gap->end);
-  if (turn.get<Destroyed>()) steps.destroyed(turn.now);
-  if (const auto* failure = turn.get<ActFailed>()) {
+  if (const auto* gap = context.get<EndDisconnected>()) steps.unheard(gap->end);
+  if (context.get<Destroyed>()) steps.destroyed(context.now);
+  if (const auto* failure = context.get<ActFailed>()) {
     if (failure->code == reactor::Errc::locked && !steps.has_met_lock()) {
-      report({Code::start_locked, {kLockLasts.count()}}, turn);
+      report({Code::start_locked, {kLockLasts.count()}}, context);
       if (overdue_at) *overdue_at += kLockLasts;
     }
     if (failure->code != reactor::Errc::busy) cause_ = failure->why;
-    steps.failed(turn.now, failure->act, failure->code);
+    steps.failed(context.now, failure->act, failure->code);
   }
-  if (const auto* saved = turn.get<DefinitionSaved>()) {
-    if (saved->none) return lose(*saved->error, turn);
+  if (const auto* saved = context.get<DefinitionSaved>()) {
+    if (saved->none) return lose(*saved->error, context);
     if (saved->error) return;  // the next poll checks again
     steps.found_definition();
-    poll_soon(turn);
+    poll_soon(context);
   }
-  if (turn.polled) go_on(steps, turn);
+  if (context.polled) go_on(steps, context);
 }
 
 // Continues the restart, unless a person has intervened. One sign of a person: the VM was started
 // and then shut down. Another sign: the VM ran on the target and its definition is gone there,
 // because nemuri removes no definition.
-void Migration::go_on(Restart& restart, Turn& turn) {
+void Migration::go_on(Restart& restart, Context& context) {
   const HostEvidence& there = evidence_.target;
   const bool starts_there = target() == DomainState::paused_migrating && !there.job;
   const DomainState from = source(), to = starts_there ? DomainState::paused : target();
   if (at_both(from, to) || migrates_again(evidence_, restart, from, to))
-    return taken(is_gone(to) ? plan_.source : plan_.target, turn);
-  if (const auto stop = evidence_.stop) return stopped(host(stop->end), stop->how, turn);
+    return taken(is_gone(to) ? plan_.source : plan_.target, context);
+  if (const auto stop = evidence_.stop) return stopped(host(stop->end), stop->how, context);
   const ports::ShutoffReason how = evidence_.source.shutoff;
   if (is_gone(from) &&
       (how == ports::ShutoffReason::saved || how == ports::ShutoffReason::shut_down))
-    return stopped(plan_.source, how, turn);
-  if (restart.must_wait(turn.now, from, to)) {
-    poll_at_ = std::min(poll_at_, turn.now + Restart::kForDelayedCommands);
+    return stopped(plan_.source, how, context);
+  if (restart.must_wait(context.now, from, to)) {
+    poll_at_ = std::min(poll_at_, context.now + Restart::kForDelayedCommands);
     return forget_poll();
   }
   const bool undefined = there.handover_at && there.domain_id != 0 && to == DomainState::absent &&
@@ -208,27 +210,27 @@ void Migration::go_on(Restart& restart, Turn& turn) {
   if (undefined || restart.may_be_intentional(End::source, from, how) ||
       restart.may_be_intentional(End::target, to, there.shutoff))
     evidence_.intervention = true;
-  if (evidence_.intervention) return lose(kMayBeIntentional, turn);
-  if (is_gone(from) && is_gone(to) && restart.has_definition() && !searched(turn)) return;
+  if (evidence_.intervention) return lose(kMayBeIntentional, context);
+  if (is_gone(from) && is_gone(to) && restart.has_definition() && !searched(context)) return;
   for (const RestartStep step : restart.polled(from, to))
-    take_step(step, turn);
+    take_step(step, context);
   forget_poll();
 }
 
-void Migration::take_step(RestartStep step, Turn& turn) {
+void Migration::take_step(RestartStep step, Context& context) {
   switch (step) {
     case RestartStep::check_definition:
       // Prefer the definition in the source's remains: a disk may have changed after we saved ours.
-      return turn.ask(has_switched(source()) ? MigrationEffect::save_definition
-                                             : MigrationEffect::check_definition);
-    case RestartStep::destroy_at_source: return turn.ask(MigrationEffect::destroy_at_source);
+      return context.ask(has_switched(source()) ? MigrationEffect::save_definition
+                                                : MigrationEffect::check_definition);
+    case RestartStep::destroy_at_source: return context.ask(MigrationEffect::destroy_at_source);
     case RestartStep::destroy_at_target:
       evidence_.runs_on.reset();  // nemuri ends it, not a person
-      return turn.ask(MigrationEffect::destroy_at_target);
-    case RestartStep::start_at_source: return turn.ask(MigrationEffect::start_at_source);
+      return context.ask(MigrationEffect::destroy_at_target);
+    case RestartStep::start_at_source: return context.ask(MigrationEffect::start_at_source);
     case RestartStep::give_up:
       evidence_.intervention = why_not_restart().has_value();
-      return lose(cause_, turn);
+      return lose(cause_, context);
   }
 }
 

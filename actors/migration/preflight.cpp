@@ -36,7 +36,7 @@ bool precopy_is_safe(const Move& move) {
 /// Collects the findings of at least one severity. It skips the texts of others, which is faster.
 class Report {
  public:
-  Report(const Move& move, Severity least) : move_(move), least_(least) {}
+  Report(const Move& move, Severity min) : move_(move), least_(min) {}
 
   template <class... Args>
   void add(Severity severity, Check check, std::string_view fix, fmt::format_string<Args...> what,
@@ -149,7 +149,7 @@ void resources(const Move& move, Report& report) {
         report.add(*std::move(finding));
   };
   if (const ports::ProbeResult* probe = move.source.probe) {
-    if (json_text(resources_of(*probe)).size() <= ports::kLongestProbe)
+    if (json_text(resources_of(*probe)).size() <= ports::kMaxProbeBytes)
       return add(probe->unmovable, probe->resources);
     return report.add(no, Check::disk, "shorten its backing chains with `virsh blockcommit`",
                       "it has too many disks and backing files to check them all");
@@ -373,8 +373,8 @@ constexpr std::array kChecks{blockers,    resources,  libvirt, qemu, guest_kind,
                              userfaultfd, huge_pages, memory,  name, half_started, saved_before,
                              same_host,   address,    clock,   agent};
 
-std::optional<Finding> first_finding(const Move& move, Severity least) {
-  Report report{move, least};
+std::optional<Finding> first_finding(const Move& move, Severity min) {
+  Report report{move, min};
   for (const auto check : kChecks) {
     check(move, report);
     if (!report.found().empty()) return report.found().front();

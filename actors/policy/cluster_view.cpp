@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "actors/pool/doubt.h"
+#include "actors/pool/blockers.h"
 
 namespace actors {
 
@@ -10,8 +10,8 @@ namespace {
 
 constexpr std::int64_t kFull = 1'000;
 
-std::int64_t share(std::int64_t used, std::int64_t most) {
-  return most > 0 ? std::min(used, INT64_MAX / kFull) * kFull / most : kFull;
+std::int64_t share(std::int64_t used, std::int64_t max) {
+  return max > 0 ? std::min(used, INT64_MAX / kFull) * kFull / max : kFull;
 }
 
 // How many empty hosts the VMs need in addition to the `free` memory of other hosts.
@@ -28,25 +28,25 @@ std::int64_t more_hosts_for(std::vector<Kib> vms, std::vector<Kib> free, Kib of_
 
 // A host that sleeps will need some CPU for itself: as much as it did, or as the awake hosts do.
 void guess_own_use(std::span<HostView> hosts) {
-  std::optional<Mcores> least;
+  std::optional<Mcores> min;
   for (const HostView& view : hosts)
-    if (view.awake) least = std::min(view.host->load.own(), least.value_or(view.capacity));
+    if (view.awake) min = std::min(view.host->load.own(), min.value_or(view.capacity));
   for (HostView& view : hosts) {
-    if (view.awake || !least) continue;
+    if (view.awake || !min) continue;
     const HostLoad& load = view.host->load;
-    view.cpu.now = view.cpu.usual = load.sampled_at() ? std::min(load.own(), *least) : *least;
+    view.cpu.now = view.cpu.usual = load.sampled_at() ? std::min(load.own(), *min) : *min;
   }
 }
 
 }  // namespace
 
 bool HostView::fits(const Load& need) const {
-  return memory + need.memory <= most.memory && (vms == 0 || cpu.now + need.cpu <= most.cpu);
+  return memory + need.memory <= max.memory && (vms == 0 || cpu.now + need.cpu <= max.cpu);
 }
 
 std::int64_t HostView::fullness(const Load& need) const {
-  return std::max(share((cpu.now + need.cpu).count, most.cpu.count),
-                  share((memory + need.memory).count, most.memory.count));
+  return std::max(share((cpu.now + need.cpu).count, max.cpu.count),
+                  share((memory + need.memory).count, max.memory.count));
 }
 
 HostView ClusterView::read(const Host& host) const {
@@ -55,7 +55,7 @@ HostView ClusterView::read(const Host& host) const {
   HostView out{.host = &host,
                .cpu = awake ? host.load.demand() : CpuDemand{},
                .memory = pool_.memory_of(host),
-               .most = host.terms.admission.most,
+               .max = host.terms.admission.max,
                .capacity = pool_.capacity(host),
                .watts = host.watts(),
                .vms = std::ssize(host.use.residents) + std::ssize(host.to_start),
@@ -227,7 +227,7 @@ HostView* ClusterView::best(const CpuDemand& cpu, Kib memory, const VmActor* vm,
     const bool used = host.is_in_use();
     const bool rotate = pool_.settings.power.rotate && !host.awake;
     const decltype(lowest) rank{vm && vm->failed_to_reach(host.host->name()) ? 1 : 0,
-                                host.vms > 0 && host.cpu.usual + cpu.usual > host.most.cpu ? 1 : 0,
+                                host.vms > 0 && host.cpu.usual + cpu.usual > host.max.cpu ? 1 : 0,
                                 used ? 0 : 1,
                                 host.refused_sleep ? 1 : 0,
                                 *host.wait,
@@ -251,20 +251,20 @@ HostView* ClusterView::place(VmView& vm, Partners partners) {
     memory = memory + each->memory;
   }
   return best(cpu, memory, &vm.vm->actor, [&](const HostView& host) {
-    const auto& most = host.host->terms.admission.vms;
-    if (group.size() > 1 && cpu.now > host.most.cpu) return false;  // even if the host is empty
-    return (!most || host.vms < *most) && !why_not(vm, host, partners);
+    const auto& max = host.host->terms.admission.vms;
+    if (group.size() > 1 && cpu.now > host.max.cpu) return false;  // even if the host is empty
+    return (!max || host.vms < *max) && !why_not(vm, host, partners);
   });
 }
 
 // Nobody knows yet how much CPU the VM needs. It gets a free core if a host has one.
 HostView* ClusterView::place(const ports::VmRequirements& vm) {
   const auto may_go_to = [&](const HostView& host) {
-    const auto& most = host.host->terms.admission.vms;
-    return (!most || host.vms < *most) &&
+    const auto& max = host.host->terms.admission.vms;
+    return (!max || host.vms < *max) &&
            !actors::why_not({pool_, *host.host, vm.vm, {}, Asker::planner, nullptr, &vm});
   };
-  const Kib memory = pool_.least_memory(vm.memory);
+  const Kib memory = pool_.min_memory(vm.memory);
   CpuDemand core;
   core.now = core.usual = {1'000};
   HostView* with_core = best(core, memory, nullptr, may_go_to);
@@ -277,7 +277,7 @@ std::int64_t ClusterView::hosts_needed() {
   std::set<Kib> empty;
   for (const HostView& host : hosts()) {
     if (host.wait && host.vms > 0) used.push_back(&host);
-    if (host.wait && host.vms == 0) empty.insert(host.most.memory);
+    if (host.wait && host.vms == 0) empty.insert(host.max.memory);
   }
   if (empty.empty()) return std::ssize(used);
   std::ranges::stable_sort(used, std::ranges::greater{}, &HostView::memory);
@@ -288,7 +288,7 @@ std::int64_t ClusterView::hosts_needed() {
     for (const VmView* vm : vms_on(*failed))
       homeless.push_back(vm->memory);
   for (const HostView* host : std::span{working, used.end()})
-    free.push_back({std::max<std::int64_t>(host->most.memory.count - host->memory.count, 0)});
+    free.push_back({std::max<std::int64_t>(host->max.memory.count - host->memory.count, 0)});
   const std::int64_t left = std::ssize(free) + more_hosts_for(homeless, free, *empty.begin());
   return left == 0 ? 0 : left + pool_.settings.power.failover_hosts;
 }
@@ -297,7 +297,7 @@ Mcores ClusterView::free_cpu() {
   Mcores sum;
   for (const HostView& host : hosts())
     if (host.wait && host.vms > 0)
-      sum.count += std::max<std::int64_t>(host.most.cpu.count - host.cpu.now.count, 0);
+      sum.count += std::max<std::int64_t>(host.max.cpu.count - host.cpu.now.count, 0);
   return sum;
 }
 

@@ -19,7 +19,7 @@ struct HostView {
   const Host* host = nullptr;
   CpuDemand cpu;  ///< of its VMs, and its own use
   Kib memory;
-  Load most;  ///< what it admits
+  Load max;  ///< what it admits
   Mcores capacity;
   ports::Watts watts;  ///< `asleep` is for its own sleep mode
   std::int64_t vms = 0;

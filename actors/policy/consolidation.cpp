@@ -12,7 +12,7 @@ using namespace std::chrono_literals;
 namespace {
 
 constexpr std::size_t kTries = 3;  // that fail: of the most promising hosts, and of those in turn
-constexpr std::size_t kMostDrains = 16;  // in one review; in a large pool, a tenth of the hosts
+constexpr std::size_t kMaxDrains = 16;  // in one review; in a large pool, a tenth of the hosts
 
 bool is_quiet(const HostView& view) {
   const Host& host = *view.host;
@@ -38,8 +38,8 @@ bool beats(const HostView& a, const HostView& b) {
   constexpr std::int64_t kGib = 1 << 20;
   return less(a.watts.idle, b.watts.idle) ||
          less(a.watts.full * (b.capacity.count / 100), b.watts.full * (a.capacity.count / 100)) ||
-         less(a.watts.idle * (b.most.memory.count / kGib),
-              b.watts.idle * (a.most.memory.count / kGib));
+         less(a.watts.idle * (b.max.memory.count / kGib),
+              b.watts.idle * (a.max.memory.count / kGib));
 }
 
 }  // namespace
@@ -85,10 +85,9 @@ bool Consolidation::may_fit_elsewhere(const HostView& host) const {
   std::int64_t cpu = 0, memory = 0;
   for (const HostView* other : packer_.targets()) {
     if (other == &host) continue;
-    cpu += other->vms == 0
-               ? INT32_MAX
-               : std::max<std::int64_t>(other->most.cpu.count - other->cpu.now.count, 0);
-    memory += std::max<std::int64_t>(other->most.memory.count - other->memory.count, 0);
+    cpu += other->vms == 0 ? INT32_MAX
+                           : std::max<std::int64_t>(other->max.cpu.count - other->cpu.now.count, 0);
+    memory += std::max<std::int64_t>(other->max.memory.count - other->memory.count, 0);
   }
   return cpu >= host.cpu.now.count / 2 && memory >= host.memory.count * 9 / 10;
 }
@@ -159,10 +158,10 @@ std::vector<Note> Consolidation::run(std::int64_t& turn) {
   for (const auto& [rank, host] : ranked)
     candidates_.push_back(host);
 
-  const std::size_t most = std::max<std::size_t>(candidates_.size() / 10, kMostDrains);
+  const std::size_t max = std::max<std::size_t>(candidates_.size() / 10, kMaxDrains);
   auto next = candidates_.begin();
   for (std::size_t failures = 0; next != candidates_.end() &&
-                                 failures < kTries * (1 + drains_.size()) && drains_.size() < most;
+                                 failures < kTries * (1 + drains_.size()) && drains_.size() < max;
        ++next)
     if (!drain(**next)) ++failures;
   const auto rest = static_cast<std::size_t>(candidates_.end() - next);

@@ -8,7 +8,7 @@ namespace actors {
 namespace {
 
 // These limits keep all sums within 64 bits, whatever a host reports.
-constexpr std::int64_t kMostMcores = 4'000'000, kMostPrice = 100'000'000;
+constexpr std::int64_t kMaxMcores = 4'000'000, kMaxPrice = 100'000'000;
 
 std::int64_t root_of(std::int64_t square) {
   if (square <= 0) return 0;
@@ -26,7 +26,7 @@ std::int64_t expected_excess(std::int64_t mean, std::int64_t variance, std::int6
                                                38,     15,     6,      2,      0};
   constexpr std::int64_t kFine = 256;
   const std::int64_t sure = std::max<std::int64_t>(mean - limit, 0) * 1'000;
-  const std::int64_t distance = std::min(std::abs(limit - mean), kMostMcores);
+  const std::int64_t distance = std::min(std::abs(limit - mean), kMaxMcores);
   if (distance * distance >= 16 * variance) return sure;
   const std::int64_t deviation = std::max<std::int64_t>(root_of(variance), 1);
   const std::int64_t place = std::min(distance * 4 * kFine / deviation, 16 * kFine - 1);
@@ -83,7 +83,7 @@ CostModel::CostModel(ClusterView& cluster, Shortage shortage)
   if (hosts == 0) return;
   idle_ = std::max<std::int64_t>(idle_ / hosts, 1'000);
   const std::int64_t of_core = std::max(full, hosts * idle_) * 1'000 / mcores;
-  core_ = std::min(of_core * cluster.settings().pack_performance, kMostPrice);
+  core_ = std::min(of_core * cluster.settings().pack_performance, kMaxPrice);
   risk_pct_ = slow ? 100 : 40;
 }
 
@@ -96,21 +96,21 @@ Peaks CostModel::peaks(const HostView& host) const {
 }
 
 std::int64_t CostModel::price(std::int64_t lacking_mcores) const {
-  return std::clamp<std::int64_t>(lacking_mcores, 0, kMostMcores) * core_ / 1'000;
+  return std::clamp<std::int64_t>(lacking_mcores, 0, kMaxMcores) * core_ / 1'000;
 }
 
 // An overload lasts until the load has fallen clearly below its limit, so that it does not
 // return at once.
 Cost CostModel::smooth(const HostView& host, const CpuDemand& cpu) const {
   const std::int64_t capacity = std::max<std::int64_t>(host.capacity.count, 1);
-  const std::int64_t load = std::min(cpu.usual.count, kMostMcores);
-  Cost out{.power = std::min((host.watts.full - host.watts.idle) * load / capacity, kMostPrice)};
+  const std::int64_t load = std::min(cpu.usual.count, kMaxMcores);
+  Cost out{.power = std::min((host.watts.full - host.watts.idle) * load / capacity, kMaxPrice)};
   const std::int64_t limit = overload_limit(host).count;
   if (shortage_ != Shortage::expected)
-    out.shortage += price(cpu.now.count - std::min((host.most.cpu.count + 2 * limit) / 3, limit));
+    out.shortage += price(cpu.now.count - std::min((host.max.cpu.count + 2 * limit) / 3, limit));
   if (shortage_ == Shortage::present) return out;
   const std::int64_t ucores = expected_excess(load + cpu.rise.count, cpu.variance, limit);
-  out.shortage += std::min(ucores, kMostMcores * 1'000) * (core_ * risk_pct_ / 100) / 1'000'000;
+  out.shortage += std::min(ucores, kMaxMcores * 1'000) * (core_ * risk_pct_ / 100) / 1'000'000;
   return out;
 }
 
@@ -121,7 +121,7 @@ std::int64_t CostModel::estimate(const HostView& host, const CpuDemand& cpu) con
 // A host that may have to swap lacks a core for each GiB that its VMs have too much, and one more.
 Cost CostModel::of(const HostView& host, std::span<VmView* const> vms, std::int64_t times) const {
   CpuDemand cpu = host.cpu;
-  std::int64_t excess_kib = host.memory.count - host.most.memory.count;
+  std::int64_t excess_kib = host.memory.count - host.max.memory.count;
   for (const VmView* vm : vms) {
     cpu.add(vm->cpu, times);
     excess_kib += vm->memory.count * times;

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "actors/base/text.h"
-#include "actors/pool/doubt.h"
+#include "actors/pool/blockers.h"
 
 namespace actors {
 
@@ -17,7 +17,7 @@ struct Need {
 
 bool start_needs_room(const HostView& room) {
   const auto waits = [](const auto& vm) { return vm.second.step == StartStep::no_room; };
-  return room.memory > room.most.memory && std::ranges::any_of(room.host->to_start, waits);
+  return room.memory > room.max.memory && std::ranges::any_of(room.host->to_start, waits);
 }
 
 std::optional<Need> why_leave(const Pool& pool, ClusterView& cluster, const Host& host,

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "actors/policy/cloud_limits.h"
-#include "actors/pool/doubt.h"
+#include "actors/pool/blockers.h"
 
 namespace actors {
 

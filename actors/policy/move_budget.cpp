@@ -34,8 +34,8 @@ bool has_free_slot(const Pool& pool, const VmActor& vm) {
   };
   if (pool.settings.cloud && std::ranges::any_of(pool.hosts.at(vm.host()).use.leaving, holds_slot))
     return false;
-  constexpr std::int64_t kLeast = 8;
-  const std::int64_t usual = std::max(std::ssize(pool.in_order()) / 2, kLeast);
+  constexpr std::int64_t kMin = 8;
+  const std::int64_t usual = std::max(std::ssize(pool.in_order()) / 2, kMin);
   const auto free = pool.settings.migration.max_parallel.value_or(usual) - pool.slots(Slot::held);
   const auto has_share = [&](const HostId& host, const HostId& peer) {
     const Occupancy& use = pool.hosts.at(host).use;

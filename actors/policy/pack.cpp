@@ -5,7 +5,7 @@
 #include "actors/base/text.h"
 #include "actors/policy/consolidation.h"
 #include "actors/policy/reserve.h"
-#include "actors/pool/doubt.h"
+#include "actors/pool/blockers.h"
 
 namespace actors {
 
@@ -60,7 +60,7 @@ Reason why_none_left(ClusterView& cluster, const HostView& host) {
 bool is_too_full(ClusterView& cluster, const HostView& host) {
   return host.cpu.now.count * 100 >=
              host.capacity.count * cluster.settings().pack_overload_now_pct ||
-         (host.memory > host.most.memory && cluster.pool().short_of_memory(*host.host));
+         (host.memory > host.max.memory && cluster.pool().short_of_memory(*host.host));
 }
 
 bool waits_for_a_boot(const VmViews& vms) {
@@ -116,7 +116,7 @@ void rebalance(ClusterView& cluster) {
   for (HostView& host : cluster.hosts()) {
     if (!host.awake || host.vms == 0 || host.cpu.lack > Mcores{} || is_too_full(cluster, host))
       continue;
-    if (host.cpu.peak + host.cpu.rise <= host.most.cpu) continue;
+    if (host.cpu.peak + host.cpu.rise <= host.max.cpu) continue;
     if (!packer) packer.emplace(cluster, Shortage::expected);
     if (packer->model().of(host).shortage < host.watts.idle / 2) continue;
     packer->relieve(
@@ -170,7 +170,7 @@ std::set<HostId> wakes_for(ClusterView& cluster, Mcores growth) {
     if (view.vms > 0) continue;
     if (free >= unknown && (host->reserve || view.awake ? free : free + free) >= growth) break;
     out.insert(host->name());
-    free = free + view.most.cpu;
+    free = free + view.max.cpu;
   }
   return out;
 }

@@ -67,7 +67,7 @@ bool Packer::is_doubtful(const Group& group, const HostView& to) const {
 
 // An empty host admits any one VM, but no group that is too large for it.
 bool Packer::allows(const Group& group, const HostView& to) const {
-  return (group.vms.size() == 1 || group.cpu.now <= to.most.cpu) &&
+  return (group.vms.size() == 1 || group.cpu.now <= to.max.cpu) &&
          std::ranges::none_of(
              group.vms, [&](const VmView* vm) { return cluster_.why_not(*vm, to).has_value(); });
 }
@@ -137,9 +137,9 @@ bool Packer::move_with_room(const Group& group, Motive motive, const Why& why) {
   std::vector<std::pair<Kib, HostView*>> candidates;
   for (HostView* host : targets_)
     if (host != &group.host() && !is_doubtful(group, *host) &&
-        group.memory + cluster_.pool().beyond_reserve(*host->host) <= host->most.memory &&
-        host->cpu.now + group.cpu.now <= host->most.cpu)
-      candidates.emplace_back(Kib{host->memory.count - host->most.memory.count}, host);
+        group.memory + cluster_.pool().beyond_reserve(*host->host) <= host->max.memory &&
+        host->cpu.now + group.cpu.now <= host->max.cpu)
+      candidates.emplace_back(Kib{host->memory.count - host->max.memory.count}, host);
   const Mark before = mark();
   std::size_t tried = 0;
   bool moved = false;
@@ -165,7 +165,7 @@ bool Packer::make_room(HostView& on, const Group& group, Motive motive) {
   std::vector<Group> others = groups_on(on, own);
   std::erase_if(others,
                 [&](const Group& other) { return !exchanges && other.memory >= group.memory; });
-  const auto lacking = [&] { return (on.memory + group.memory).count - on.most.memory.count; };
+  const auto lacking = [&] { return (on.memory + group.memory).count - on.max.memory.count; };
   HostView& source = group.host();
   std::int64_t cpu_left = group.cpu.now.count / 2;
   for (std::size_t tries = 0; lacking() > 0 && !others.empty() && tries < 2 * kGroupsTried;
@@ -180,7 +180,7 @@ bool Packer::make_room(HostView& on, const Group& group, Motive motive) {
     if (const auto to = best_target(other, false)) {
       move(other, *to->host, own, why);
     } else if (exchanges && other.cpu.now.count <= cpu_left &&
-               source.memory + other.memory <= source.most.memory && allows(other, source)) {
+               source.memory + other.memory <= source.max.memory && allows(other, source)) {
       cpu_left -= other.cpu.now.count;
       move(other, source, own, why);
     }
@@ -290,9 +290,9 @@ std::vector<HostView*> Packer::spare_kinds() const {
     const HostActor& actor = host.host->actor;
     const bool differs = has_rules || !actor.rejections().all().empty() || is_last_resort();
     const Kind kind{
-        *host.wait,       host.refused_sleep,       actor.profile().next_cycle_at.has_value(),
-        host.watts.idle,  host.watts.full,          host.capacity,
-        host.most.memory, differs ? &host : nullptr};
+        *host.wait,      host.refused_sleep,       actor.profile().next_cycle_at.has_value(),
+        host.watts.idle, host.watts.full,          host.capacity,
+        host.max.memory, differs ? &host : nullptr};
     if (last == kinds.end() || last->first != kind) last = kinds.try_emplace(kind, &host).first;
     HostView*& best = last->second;
     if (rotate && actor.record().sleeps() < best->host->actor.record().sleeps()) best = &host;
@@ -314,8 +314,8 @@ std::optional<Cost> Packer::drain(HostView& host, std::optional<Duration> horizo
   const Mark before = mark();
   std::vector<Group> groups = groups_on(host, Motive::drain);
   std::ranges::stable_sort(groups, std::ranges::greater{}, [&](const Group& group) {
-    return std::max(group.cpu.usual.count * 1'000 / std::max<std::int64_t>(host.most.cpu.count, 1),
-                    group.memory.count * 1'000 / std::max<std::int64_t>(host.most.memory.count, 1));
+    return std::max(group.cpu.usual.count * 1'000 / std::max<std::int64_t>(host.max.cpu.count, 1),
+                    group.memory.count * 1'000 / std::max<std::int64_t>(host.max.memory.count, 1));
   });
   std::int64_t vms = 0, migrations_left = 0;
   for (const Group& group : groups) {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <array>
 
-#include "actors/pool/doubt.h"
+#include "actors/pool/blockers.h"
 
 namespace actors {
 
@@ -146,7 +146,7 @@ class Planner {
   // average still contains a VM that has just left, but the load that the admission uses does not.
   bool has_cpu_for(const Host& warehouse, const VmId& vm) const {
     return warehouse.use.residents.empty() ||
-           warehouse.load.recent() + pool_.need_of(vm).cpu <= warehouse.terms.admission.most.cpu;
+           warehouse.load.recent() + pool_.need_of(vm).cpu <= warehouse.terms.admission.max.cpu;
   }
 
   std::pair<int, bool> cost(const Host& host) const {

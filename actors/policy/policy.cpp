@@ -40,8 +40,8 @@ Terms Policy::terms(const Pool& pool, const Host& host) const {
           .admission = {
               .tickets = settings.tickets,
               .queue_limit = 1'000,
-              .most = {Mcores{pool.capacity(host).count * settings.admission_max_cpu_pct / 100},
-                       Kib{std::max(ram.count - settings.memory_reserve.count, std::int64_t{0})}},
+              .max = {Mcores{pool.capacity(host).count * settings.admission_max_cpu_pct / 100},
+                      Kib{std::max(ram.count - settings.memory_reserve.count, std::int64_t{0})}},
               .ticket_timeout = settings.ticket_timeout}};
 }
 

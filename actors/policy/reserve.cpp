@@ -51,14 +51,14 @@ void Reserve::demanded(Instant now, const PowerSettings& settings) {
 std::int64_t Reserve::wanted(Instant now, Duration wake_takes,
                              const PowerSettings& settings) const {
   if (settings.reserve) return *settings.reserve;
-  std::int64_t most = 0;
+  std::int64_t max = 0;
   auto last = demands_.begin();
   for (auto first = demands_.begin(); first != demands_.end(); ++first) {
     while (last != demands_.end() && *last - *first < wake_takes)
       ++last;
-    if (now - *first < settings.reserve_window) most = std::max(most, std::int64_t{last - first});
+    if (now - *first < settings.reserve_window) max = std::max(max, std::int64_t{last - first});
   }
-  return most;
+  return max;
 }
 
 // Prefers awake hosts, so that we never wake one host while another falls asleep.
@@ -82,13 +82,13 @@ std::vector<const Host*> spare_hosts(const Pool& pool) {
 
 std::set<const Host*> Reserve::choose(Instant now, const Pool& pool) const {
   const PowerSettings& power = pool.settings.power;
-  const std::int64_t most = std::max(
+  const std::int64_t max = std::max(
       for_failover(now, pool), wanted(now, power.reserve ? Duration{} : longest_wake(pool), power));
-  if (most <= 0 && planned_.empty() && !pool.settings.cloud) return {};
+  if (max <= 0 && planned_.empty() && !pool.settings.cloud) return {};
   const std::vector<const Host*> spares = spare_hosts(pool);
   std::set<const Host*> out;
   for (const Host* host : spares)
-    if (std::ssize(out) < most || planned_.contains(host->name())) out.insert(host);
+    if (std::ssize(out) < max || planned_.contains(host->name())) out.insert(host);
   if (pool.settings.cloud) add_headroom(pool, spares, out);
   return out;
 }

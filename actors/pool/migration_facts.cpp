@@ -52,7 +52,7 @@ ports::AgentCommand closing_command(const Pool& pool, const MigrationPlan& plan,
   return {.kind = ports::CommandKind::end_incoming,
           .boot = target.boot(),
           .epoch = target.epoch_for(epoch),
-          .ttl = Recovery::command_ttl(pool.settings.migration),
+          .ttl = PostcopyResume::command_ttl(pool.settings.migration),
           .of = {},
           .vm = plan.vm};
 }

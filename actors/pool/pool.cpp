@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "actors/pool/doubt.h"
+#include "actors/pool/blockers.h"
 
 namespace actors {
 
@@ -179,21 +179,21 @@ Kib Pool::memory_of(const VmId& id) const {
   const auto host = hosts.find(vm.actor.host());
   const Kib used = host == hosts.end() ? Kib{} : host->second.load.memory(id);
   if (used.count == 0) return vm.max_memory;
-  const std::int64_t least = least_memory(vm.max_memory).count;
-  return {std::min(std::max(used.count * kMarginPct / 100, least), vm.max_memory.count)};
+  const std::int64_t min = min_memory(vm.max_memory).count;
+  return {std::min(std::max(used.count * kMarginPct / 100, min), vm.max_memory.count)};
 }
 
 // One migration that hangs must not make all others look too expensive.
 void MigrationSpeed::add(Kib copied, Duration took) {
   took = std::min(took, 4 * time_for(copied) + std::chrono::seconds{10});
-  copied_ = {copied_.count * 7 / 8 + std::min(copied.count, kMostAmount)};
+  copied_ = {copied_.count * 7 / 8 + std::min(copied.count, kMaxAmount)};
   took_ = took_ * 7 / 8 + took;
 }
 
 Duration MigrationSpeed::time_for(Kib memory) const {
-  constexpr Duration kLongest = std::chrono::hours{24};
+  constexpr Duration kMax = std::chrono::hours{24};
   const std::int64_t kib_per_ms = copied_.count / std::max<std::int64_t>(took_.count(), 1);
-  return std::min(Duration{memory.count / std::max<std::int64_t>(kib_per_ms, 1)}, kLongest);
+  return std::min(Duration{memory.count / std::max<std::int64_t>(kib_per_ms, 1)}, kMax);
 }
 
 Kib Pool::memory_to_copy(const VmId& id) const {
@@ -203,20 +203,20 @@ Kib Pool::memory_to_copy(const VmId& id) const {
   return used > Kib{} ? std::min(used, vm.max_memory) : vm.max_memory;
 }
 
-Kib Pool::least_memory(Kib maximum) const {
-  return {std::min(maximum.count, kMostAmount) * 100 / settings.memory_overcommit_pct};
+Kib Pool::min_memory(Kib maximum) const {
+  return {std::min(maximum.count, kMaxAmount) * 100 / settings.memory_overcommit_pct};
 }
 
 // VMs that start there, or that somebody else migrates, need their memory, too.
 Kib Pool::memory_of(const Host& host) const {
   Kib others, running;
   for (const auto& [vm, start] : host.to_start)
-    if (!host.use.residents.contains(vm)) others = others + least_memory(start.memory);
+    if (!host.use.residents.contains(vm)) others = others + min_memory(start.memory);
   for (const VmId& vm : host.watched()) {
     const Copy& copy = inventory.at(vm).on(host.name());
     const bool counted =
         host.use.residents.contains(vm) || host.to_start.contains(vm) || migration_of(vm);
-    if (!counted && !is_gone(copy.state)) others = others + least_memory(copy.max_memory);
+    if (!counted && !is_gone(copy.state)) others = others + min_memory(copy.max_memory);
   }
   if (settings.memory_overcommit_pct == 100)
     return others + host.use.memory + beyond_reserve(host) +
@@ -272,9 +272,9 @@ Measured Pool::measure(const Host& host) const {
 
 std::optional<std::int64_t> Pool::load_pct(const Host& host) const {
   const auto average = host.load.average(settings);
-  const Mcores most = capacity(host);
-  if (!average || most.count <= 0) return std::nullopt;
-  return average->count * 100 / most.count;
+  const Mcores max = capacity(host);
+  if (!average || max.count <= 0) return std::nullopt;
+  return average->count * 100 / max.count;
 }
 
 bool Pool::overloaded(const Host& host) const {

@@ -349,7 +349,7 @@ struct Pool {
   /// The memory that the VM uses, or its maximum if that is not known.
   Kib memory_to_copy(const VmId& id) const;
   /// Like memory_of(), for a VM of this size that uses no memory yet.
-  Kib least_memory(Kib maximum) const;
+  Kib min_memory(Kib maximum) const;
   /// The memory of all VMs that run or start on the host. With overcommit, or if other programs use
   /// more than the reserve, the measured memory counts if it is higher.
   Kib memory_of(const Host& host) const;

@@ -8,9 +8,9 @@ namespace {
 
 // Needed because a host can report any number of labels, and each plan reads all
 // rules.
-constexpr std::ptrdiff_t kMostRules = 256;
-constexpr std::size_t kMostOfOneVm = 4, kLongestLabel = 80;
-constexpr std::size_t kMostTogether = 32;  // a plan reads all partners of each VM
+constexpr std::ptrdiff_t kMaxRules = 256;
+constexpr std::size_t kMaxOfOneVm = 4, kMaxLabelBytes = 80;
+constexpr std::size_t kMaxTogether = 32;  // a plan reads all partners of each VM
 constexpr const char* kLetters =
     "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-=";
 
@@ -22,7 +22,7 @@ void insert(std::vector<VmId>& sorted, const VmId& vm) {
 }  // namespace
 
 std::optional<VmRule> rule_of(const std::string& label) {
-  if (label.size() > kLongestLabel || label.find_first_not_of(kLetters) != label.npos) return {};
+  if (label.size() > kMaxLabelBytes || label.find_first_not_of(kLetters) != label.npos) return {};
   if (label.ends_with('=')) return {};
   if (label.starts_with("apart=")) return VmRule{.vms = {label}, .at_most = 1};
   if (label.starts_with("together=")) return VmRule{.vms = {label}, .together = true};
@@ -66,7 +66,7 @@ void RuleGroups::set(const VmId& vm, const std::string& name,
     if (!group.from_label && is_named(group.rule.vms, name, words)) insert(group.vms, vm);
   std::size_t count = 0;
   for (const std::string& label : labels)
-    if (const auto rule = rule_of(label); rule && ++count <= kMostOfOneVm) join(vm, *rule);
+    if (const auto rule = rule_of(label); rule && ++count <= kMaxOfOneVm) join(vm, *rule);
   drop_unused_labels();
 }
 
@@ -79,9 +79,9 @@ void RuleGroups::join(const VmId& vm, const VmRule& rule_of_label) {
   const auto first = std::ranges::find(groups_, true, &Group::from_label);
   auto group = std::find_if(first, groups_.end(),
                             [&](const Group& one) { return one.rule.vms == rule_of_label.vms; });
-  if (group == groups_.end() && groups_.end() - first == kMostRules) return;
+  if (group == groups_.end() && groups_.end() - first == kMaxRules) return;
   if (group == groups_.end()) group = groups_.insert(group, {rule_of_label, true});
-  if (!rule_of_label.together || group->vms.size() < kMostTogether) insert(group->vms, vm);
+  if (!rule_of_label.together || group->vms.size() < kMaxTogether) insert(group->vms, vm);
 }
 
 void RuleGroups::leave_all(const VmId& vm) {

@@ -20,13 +20,13 @@ struct Allocation {
   bool fits_in(const Allocation& room) const {
     return vcpus <= room.vcpus && memory <= room.memory && disk_gib <= room.disk_gib;
   }
-  /// How many VMs of this size fit into `room`, but at most `most`.
-  std::int64_t times_in(const Allocation& room, std::int64_t most) const {
+  /// How many VMs of this size fit into `room`, but at most `max`.
+  std::int64_t times_in(const Allocation& room, std::int64_t max) const {
     if (!fits_in(room)) return 0;
     const auto times = [&](std::int64_t own, std::int64_t all) {
-      return own > 0 ? all / own : most;
+      return own > 0 ? all / own : max;
     };
-    return std::min({most, times(vcpus, room.vcpus), times(memory.count, room.memory.count),
+    return std::min({max, times(vcpus, room.vcpus), times(memory.count, room.memory.count),
                      times(disk_gib, room.disk_gib)});
   }
   friend Allocation operator+(const Allocation& a, const Allocation& b) {

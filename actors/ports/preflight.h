@@ -157,7 +157,7 @@ struct InspectCall {
 
 /// nemuri checks at most this many CPU models for the VMs of one host. For others, only libvirt
 /// checks, when the migration begins.
-constexpr std::size_t kMostCpus = 32;
+constexpr std::size_t kMaxCpus = 32;
 
 struct Inspection {
   HostCapabilities capabilities;

@@ -115,7 +115,7 @@ struct ResourceStatus {
 
 /// What a policy must know about a running VM's resources. Part of the agent's info.
 struct Attachments {
-  static constexpr std::size_t kMost = 8;  ///< of each list; the target check finds the others
+  static constexpr std::size_t kMax = 8;   ///< of each list; the target check finds the others
   std::vector<std::string> backends{};     ///< see ResourceStatus::backend; sorted
   std::vector<ResourceStatus> blockers{};  ///< local resources, and files that were deleted
   bool console_open = false;               ///< a VNC or SPICE client is connected
@@ -128,7 +128,7 @@ struct Attachments {
 
 /// Most bytes of Probe::resources as JSON. An agent reads 16 commands at once; the proxy sends it
 /// at most 256 KiB.
-inline constexpr std::size_t kLongestProbe = 14 << 10;
+inline constexpr std::size_t kMaxProbeBytes = 14 << 10;
 
 /// An agent answers a probe within this time, even if a mount hangs.
 inline constexpr reactor::Duration kProbeTimeout{5'000};

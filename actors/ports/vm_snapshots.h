@@ -38,7 +38,7 @@ struct VmSnapshot {
 using VmSnapshots = std::vector<VmSnapshot>;
 
 /// The limit for the metadata of one VM, and the message for a VM that has more.
-inline constexpr std::size_t kMostSnapshotBytes = 2 << 20;
+inline constexpr std::size_t kMaxSnapshotBytes = 2 << 20;
 inline constexpr const char* kTooManySnapshots =
     "its snapshots and checkpoints have more than 2 MiB of metadata; delete some of them";
 

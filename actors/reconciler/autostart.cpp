@@ -1,7 +1,7 @@
 // Starts the VMs that libvirt would have started at a boot, unless they run elsewhere by now.
 // Source: design.md §6 "Autostart".
 #include "actors/base/backoff.h"
-#include "actors/pool/shut_off.h"
+#include "actors/pool/start_checks.h"
 #include "actors/reconciler/vm_commands.h"
 
 namespace actors {
@@ -11,7 +11,7 @@ namespace {
 // After a power cut, some hosts boot slower than others, and one may be broken.
 constexpr Duration kWaitsForHosts{300'000};
 constexpr Duration kFirstRetry{15'000}, kLatestRetry{600'000};
-constexpr Duration kEachStart{1'000}, kMostAtOnce{600'000};  // each start asks all hosts
+constexpr Duration kEachStart{1'000}, kMaxAtOnce{600'000};  // each start asks all hosts
 
 }  // namespace
 
@@ -42,7 +42,7 @@ void VmCommands::take(const input::InfoRead& event) {
 void VmCommands::autostart(Host& host) {
   if (!host.to_start.empty() || !host.actor.answers() || host.actor.in_maintenance()) return;
   for (auto next = host.autostart.pending.begin(); next != host.autostart.pending.end();) {
-    if (host.searches.debt(context_.now) > kMostAtOnce) return;
+    if (host.searches.debt(context_.now) > kMaxAtOnce) return;
     auto& [id, attempts] = *next++;
     const VmEntry& vm = pool_.inventory.at(id);
     if (vm.is_followed() || vm.is_inherited() || !vm.on(host.name()).is_shut_off()) continue;
@@ -71,12 +71,12 @@ bool VmCommands::awaits_hosts(Host& host, const VmId& vm, Autostart::Attempts& a
 }
 
 void VmCommands::autostart_failed(Host& host, const VmId& vm, std::string why) {
-  constexpr std::int64_t kMostFailures = 16;
+  constexpr std::int64_t kMaxFailures = 16;
   const auto found = host.autostart.pending.find(vm);
   if (found == host.autostart.pending.end()) return;
   Autostart::Attempts& attempts = found->second;
   attempts.next = context_.now + doubled(kFirstRetry, attempts.failures, kLatestRetry);
-  attempts.failures = std::min(attempts.failures + 1, kMostFailures);
+  attempts.failures = std::min(attempts.failures + 1, kMaxFailures);
   say(host, vm,
       {.code = ReasonCode::autostart_failed, .detail = std::move(why), .clears_at = attempts.next});
 }

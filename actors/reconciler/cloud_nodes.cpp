@@ -45,7 +45,7 @@ void CloudNodes::take(const input::CordonDone& event) {
   const auto closed = host->cloud->why_closed();
   const auto error = event.failure ? std::optional{event.failure->detail} : std::nullopt;
   if (auto line = host->cloud->call_ended(context_.now, error))
-    host->actor.report(context_.host_turn(), *std::move(line));
+    host->actor.report(context_.host_context(), *std::move(line));
   report_change(*host, closed);
   if (!error) read_at_.reset();
   context_.touch_use(*host);
@@ -68,7 +68,7 @@ void CloudNodes::take(const input::MigrateDone& event) {
 void CloudNodes::report_change(const Host& host, const std::optional<Reason>& closed_before) {
   const auto closed = host.cloud->why_closed();
   if (closed != closed_before)
-    host.actor.report(context_.host_turn(), closed.value_or(Reason{ReasonCode::cloud_open}));
+    host.actor.report(context_.host_context(), closed.value_or(Reason{ReasonCode::cloud_open}));
 }
 
 // None: the cordon stays as it is. A host that has lost only its agent, or has refused to sleep,

@@ -1,6 +1,6 @@
 #include "actors/reconciler/discovery.h"
 
-#include "actors/pool/shut_off.h"
+#include "actors/pool/start_checks.h"
 
 namespace actors {
 

@@ -1,6 +1,6 @@
 #include "actors/reconciler/hosts.h"
 
-#include "actors/pool/doubt.h"
+#include "actors/pool/blockers.h"
 #include "reactor/invariant.h"
 
 namespace actors {

@@ -48,7 +48,7 @@ class Hosts {
   static void fields(auto& archive, auto& self) { archive("in_wake_test", self.in_wake_test_); }
 
  private:
-  HostTurn turn() { return context_.host_turn(); }
+  HostContext turn() { return context_.host_context(); }
   /// Does nothing if the pool has no such host.
   void tell(const HostId& id, const std::function<void(HostActor&)>& call);
   void meet(const HostId& id, const input::HostRecords& records);

@@ -110,7 +110,7 @@ void Inspector::learn_cpus(Host& from, const std::vector<ports::GuestCpu>& cpus)
   std::vector<ports::GuestCpu> fresh;
   for (const ports::GuestCpu& cpu : cpus) {
     const auto recent = static_cast<std::size_t>(from.new_cpus.debt(context_.now) / kCost);
-    if (std::max(recent, known_there.size() + fresh.size()) >= ports::kMostCpus) break;
+    if (std::max(recent, known_there.size() + fresh.size()) >= ports::kMaxCpus) break;
     if (!used.contains(cpu.id) || !pool_.cpus.emplace(cpu.id, cpu).second) continue;
     fresh.push_back(cpu);
     from.new_cpus.spend(context_.now, kCost);

@@ -41,13 +41,13 @@ bool is_wrong_in_cloud(const Pool& pool, const Migration& migration, MigrationEf
 /// number of VMs while they migrate, so each source has a limit. Definitions with the same target
 /// go first, so that a false target cannot push out the others. Then the oldest, by its domain id.
 std::optional<VmId> pushed_out(const Pool& pool, const ports::SavedMigration& next) {
-  constexpr std::size_t kMostOfSource = 100;
+  constexpr std::size_t kMaxOfSource = 100;
   std::set<std::tuple<bool, std::int64_t, VmId>> in_order;
   for (const VmId& vm : pool.inventory.unfollowed())
     if (const ports::SavedMigration& move = pool.inventory.at(vm).operation->saved;
         move.source == next.source && is_over(move.stage))
       in_order.emplace(move.target != next.target, move.source_domain_id.value_or(0), vm);
-  if (in_order.size() < kMostOfSource) return std::nullopt;
+  if (in_order.size() < kMaxOfSource) return std::nullopt;
   return std::get<VmId>(*in_order.begin());
 }
 

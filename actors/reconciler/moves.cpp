@@ -5,7 +5,7 @@
 
 #include "actors/policy/evacuation.h"
 #include "actors/policy/rules.h"
-#include "actors/pool/doubt.h"
+#include "actors/pool/blockers.h"
 
 namespace actors {
 
@@ -98,7 +98,7 @@ void Moves::follow(const Plan& plan) {
     vms_.tell(stay.vm, Refused{stay.why});
   for (const Note& drain : plan.drains)
     if (const Host* host = pool_.find(drain.host); host && !budget_.spent(context_.now, pool_))
-      host->actor.report(context_.host_turn(), drain.why);
+      host->actor.report(context_.host_context(), drain.why);
   for (const Move& move : plan.moves) {
     const auto vm = pool_.vms.find(move.vm);
     if (vm == pool_.vms.end() || !pool_.find(move.to))
@@ -187,7 +187,7 @@ void Moves::follow(const Note& note) {
   Host& host = pool_.hosts.at(note.host);
   if (!told_.insert(note.host).second) return;
   if (!host.said || host.said->code != note.why.code)
-    host.actor.report(context_.host_turn(), note.why);
+    host.actor.report(context_.host_context(), note.why);
   host.said = note.why;
 }
 
@@ -250,12 +250,12 @@ bool Moves::take_slot(const VmId& id, const VmActor& vm, bool first_in_line) {
 
 // Migrations that hang keep their slots. The VM's cool-down lets its target sleep again.
 void Moves::expire_queue() {
-  constexpr Duration kLongestWait{600'000};
+  constexpr Duration kMaxWait{600'000};
   if (pool_.slots(Slot::awaited) == 0) return;
   for (const VmId& id : std::vector(pool_.waiting().begin(), pool_.waiting().end())) {
     const VmActor& vm = pool_.vms.at(id).actor;
-    if (vm.slot() == Slot::awaited && context_.now - vm.since() >= kLongestWait)
-      vms_.tell(id, MoveFailed{{slot_timed_out, {kLongestWait.count()}}});
+    if (vm.slot() == Slot::awaited && context_.now - vm.since() >= kMaxWait)
+      vms_.tell(id, MoveFailed{{slot_timed_out, {kMaxWait.count()}}});
   }
 }
 

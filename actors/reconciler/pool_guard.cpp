@@ -9,7 +9,7 @@ using enum ReasonCode;
 
 namespace {
 
-constexpr std::int64_t kLeastUnreachable = 2;  // a single unreachable host never stops the pool
+constexpr std::int64_t kMinUnreachable = 2;  // a single unreachable host never stops the pool
 
 Presence presence_of(const HostActor& host) {
   if (host.state() == HostState::awake) return Presence::awake;
@@ -129,7 +129,7 @@ void PoolGuard::count_unreachable() {
   const auto unreachable = hosts_[Presence::missing] + (synced_ ? hosts_[Presence::expected] : 0);
   const auto all = unreachable + hosts_[Presence::awake];
   const std::int64_t limit = settings.guard.max_unreachable_pct;
-  const bool hold = unreachable >= kLeastUnreachable && unreachable * 100 > limit * all;
+  const bool hold = unreachable >= kMinUnreachable && unreachable * 100 > limit * all;
   if (hold == held_.has_value()) return;
   const PoolState from = state();
   const Reason why{.code = hold ? hosts_unreachable : hosts_reachable,

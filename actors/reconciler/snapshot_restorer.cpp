@@ -1,12 +1,12 @@
 #include "actors/reconciler/snapshot_restorer.h"
 
-#include "actors/pool/shut_off.h"
+#include "actors/pool/start_checks.h"
 
 namespace actors {
 
 namespace {
 
-constexpr Duration kRestorePause{1'000}, kRestorePauseLongest{60'000};
+constexpr Duration kRestorePause{1'000}, kMaxRestorePause{60'000};
 constexpr std::int64_t kRestoreFailuresToReport = 3;
 
 }  // namespace
@@ -54,8 +54,8 @@ void SnapshotRestorer::take(const input::SnapshotsRestored& event) {
   }
   if (++restore.failures == kRestoreFailuresToReport)
     report(event, ReasonCode::snapshots_not_restored);
-  restore.due = context_.now +
-                kRestorePause * std::min(restore.failures, kRestorePauseLongest / kRestorePause);
+  restore.due =
+      context_.now + kRestorePause * std::min(restore.failures, kMaxRestorePause / kRestorePause);
 }
 
 void SnapshotRestorer::report(const input::SnapshotsRestored& event, ReasonCode code) {

@@ -128,7 +128,7 @@ void TargetChecks::record(const Check& check, const std::optional<Finding>& no) 
 }
 
 void TargetChecks::set(Host& host, Rejections next, ReasonCode if_ready) {
-  host.actor.set_rejections(context_.host_turn(), std::move(next), if_ready);
+  host.actor.set_rejections(context_.host_context(), std::move(next), if_ready);
   context_.touch_use(host);
 }
 

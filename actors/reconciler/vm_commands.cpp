@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "actors/base/text.h"
-#include "actors/pool/shut_off.h"
+#include "actors/pool/start_checks.h"
 
 namespace actors {
 
@@ -152,8 +152,8 @@ void VmCommands::step(Host& host, const VmId& vm, Start& start) {
 // VMs that ran together before a power cut may have more memory than the host. If nemuri could not
 // make room for them, the free memory decides.
 bool VmCommands::has_room(const Host& host, const Start& start) const {
-  const Kib most = host.terms.admission.most.memory, promised = host.admission.promised().memory;
-  if (pool_.memory_of(host) + promised <= most) return true;
+  const Kib max = host.terms.admission.max.memory, promised = host.admission.promised().memory;
+  if (pool_.memory_of(host) + promised <= max) return true;
   return start.kind == StartKind::autostart && host.autostart.lacks_room &&
          host.load.memory() + promised + start.memory <= host.actor.info()->memory;
 }
@@ -177,8 +177,8 @@ void VmCommands::wait_for_room(Host& host, const VmId& vm, Start& start) {
   const bool first = std::exchange(start.step, StartStep::no_room) != StartStep::no_room;
   if (first || any_leaves(pool_, host))
     start.until = context_.now + host.terms.stay.hold + kLeavesWithin;
-  const Kib if_alone = pool_.least_memory(start.memory) + pool_.beyond_reserve(host);
-  if (context_.now >= start.until || if_alone > host.terms.admission.most.memory) {
+  const Kib if_alone = pool_.min_memory(start.memory) + pool_.beyond_reserve(host);
+  if (context_.now >= start.until || if_alone > host.terms.admission.max.memory) {
     host.autostart.lacks_room |= start.kind == StartKind::autostart;
     return refuse(host, vm,
                   "the host has too little free memory, and nemuri cannot make room; stop another "

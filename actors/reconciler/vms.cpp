@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "actors/pool/doubt.h"
+#include "actors/pool/blockers.h"
 
 namespace actors {
 
@@ -17,11 +17,11 @@ void Vms::tell(const VmId& id, const VmEvent& event) {
 
 // A VM that libvirt lists, but the samples lack, never moves. People have to know why.
 void Vms::measure_vms(const Host& host) {
-  constexpr std::int64_t kMostUnnamed = 10;  // an agent needs a second or two to see a new VM
+  constexpr std::int64_t kMaxUnnamed = 10;  // an agent needs a second or two to see a new VM
   for (const VmId& id : std::vector(host.use.listening.begin(), host.use.listening.end())) {
     Vm& vm = pool_.vms.at(id);
     vm.unnamed = host.load.names(id) ? 0 : vm.unnamed + 1;
-    if (vm.unnamed == kMostUnnamed)
+    if (vm.unnamed == kMaxUnnamed)
       context_.report(id, host.name(), {ReasonCode::not_in_samples, {}, host.name().text});
     const HostId target = vm.actor.target();
     const Measure load{host.load.average(id, pool_.settings), vm.vcpus};

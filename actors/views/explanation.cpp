@@ -7,7 +7,7 @@
 #include "actors/base/text.h"
 #include "actors/policy/cluster_view.h"
 #include "actors/policy/filters.h"
-#include "actors/pool/doubt.h"
+#include "actors/pool/blockers.h"
 #include "actors/views/status.h"
 
 namespace actors {
@@ -317,7 +317,7 @@ Result<HostId> host_for(const Pool& pool, const ports::VmRequirements& vm, const
   if (named == pool.hosts.end() || !wait_for(named->second))
     return no(host.text + " is not in the pool, or cannot be used now");
   if (named->second.actor.info() &&
-      pool.least_memory(vm.memory) > named->second.terms.admission.most.memory)
+      pool.min_memory(vm.memory) > named->second.terms.admission.max.memory)
     return no(host.text + " has too little memory for this VM, even without other VMs");
   if (const auto rule = rule_against(pool, vm, named->second))
     return no("a rule forbids " + host.text + " (" + *rule + ")");

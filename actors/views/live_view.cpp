@@ -23,18 +23,18 @@ Json vm_view(const Pool& pool, const Host& host, const VmId& id) {
           vm.place.target.text};
 }
 
-std::string why(Instant now, const Pool& pool, const EnergyBooks& books, const Host& host) {
+std::string why(Instant now, const Pool& pool, const EnergyAccounts& accounts, const Host& host) {
   if (host.actor.in_maintenance()) return "in maintenance";
   const auto reason = host.actor.left_awake(now, pool.settings.power);
   if (reason) return to_text(*reason);
-  const auto meter = books.meters().find(host.name().text);
-  if (meter != books.meters().end() && !meter->second.refused.empty())
+  const auto meter = accounts.meters().find(host.name().text);
+  if (meter != accounts.meters().end() && !meter->second.refused.empty())
     return "its watt meter fails; see nemuri status --meters";
   const std::string duties = host.actor.duties();
   return host.actor.may_sleep() || duties.empty() ? "" : "never sleeps: " + duties;
 }
 
-Json host_view(Instant now, const Pool& pool, const EnergyBooks& books, const Host& host) {
+Json host_view(Instant now, const Pool& pool, const EnergyAccounts& accounts, const Host& host) {
   Json out{{"n", host.name().text},
            {"s", name_of(host.actor.state())},
            {"f", (now - host.actor.since()).count()},
@@ -42,13 +42,13 @@ Json host_view(Instant now, const Pool& pool, const EnergyBooks& books, const Ho
            {"m", pool.capacity(host).count},
            {"k", host.actor.info() ? host.actor.info()->memory.count : 0},
            {"u", pool.memory_of(host).count},
-           {"l", host.terms.admission.most.memory.count},
+           {"l", host.terms.admission.max.memory.count},
            {"v", Json::array()}};
   const PowerProfile& profile = host.actor.profile();
   if (profile.powers_off()) out["o"] = profile.up_takes.count();
-  if (const auto power = books.power_of(host.name())) out["w"] = *power;
-  if (!books.is_metered(host.name())) out["e"] = true;
-  if (std::string text = why(now, pool, books, host); !text.empty()) out["y"] = std::move(text);
+  if (const auto power = accounts.power_of(host.name())) out["w"] = *power;
+  if (!accounts.is_metered(host.name())) out["e"] = true;
+  if (std::string text = why(now, pool, accounts, host); !text.empty()) out["y"] = std::move(text);
   for (const VmId& id : host.use.residents)
     out["v"].push_back(vm_view(pool, host, id));
   return out;
@@ -56,10 +56,10 @@ Json host_view(Instant now, const Pool& pool, const EnergyBooks& books, const Ho
 
 }  // namespace
 
-Json live_view(Instant now, const Reconciler& reconciler, const EnergyBooks& books,
+Json live_view(Instant now, const Reconciler& reconciler, const EnergyAccounts& accounts,
                const ports::Joules& today) {
   const Pool& pool = reconciler.pool();
-  const EnergyBooks::Power& power = books.power();
+  const EnergyAccounts::Power& power = accounts.power();
   Json out{
       {"pool", pool.settings.pool},
       {"state", name_of(reconciler.pool_state())},
@@ -72,13 +72,13 @@ Json live_view(Instant now, const Reconciler& reconciler, const EnergyBooks& boo
   else if (reconciler.why_held())
     out["why"] = to_text(*reconciler.why_held());
   for (const Host* host : pool.in_order())
-    out["hosts"].push_back(host_view(now, pool, books, *host));
+    out["hosts"].push_back(host_view(now, pool, accounts, *host));
   return out;
 }
 
-Json meters_view(Instant now, const EnergyBooks& books) {
+Json meters_view(Instant now, const EnergyAccounts& accounts) {
   Json list = Json::array();
-  for (const auto& [name, gauge] : books.meters())
+  for (const auto& [name, gauge] : accounts.meters())
     list.push_back({{"name", name},
                     {"source", gauge.last.meter.source},
                     {"accuracy_pct", gauge.last.meter.accuracy_pct},

@@ -4,15 +4,15 @@
 // gets the whole JSON each second. drivers/web/page/page.js explains the keys.
 #pragma once
 
-#include "actors/energy/books.h"
+#include "actors/energy/accounts.h"
 #include "actors/reconciler/reconciler.h"
 
 namespace actors {
 
-Json live_view(reactor::Instant now, const Reconciler& reconciler, const EnergyBooks& books,
+Json live_view(reactor::Instant now, const Reconciler& reconciler, const EnergyAccounts& accounts,
                const ports::Joules& today);
 
 /// The last reading of each watt meter, for `nemuri status --meters`.
-Json meters_view(reactor::Instant now, const EnergyBooks& books);
+Json meters_view(reactor::Instant now, const EnergyAccounts& accounts);
 
 }  // namespace actors

@@ -50,7 +50,7 @@ void count_states(Text& text, Enum, const Count& of) {
     text.line(label("state", names(Enum{})[i]), std::to_string(of(static_cast<Enum>(i))));
 }
 
-void add_hosts(Text& text, const Pool& pool, const EnergyBooks& books) {
+void add_hosts(Text& text, const Pool& pool, const EnergyAccounts& accounts) {
   const auto for_hosts = [&](const auto& value) {
     for (const Host* host : pool.in_order())
       text.line(label(*host), value(*host));
@@ -60,8 +60,8 @@ void add_hosts(Text& text, const Pool& pool, const EnergyBooks& books) {
     text.line(label(*host) + ',' + label("state", name_of(host->actor.state())), "1");
   text.metric("nemuri_host_power_watts", "gauge", "Power of the host, by its meter or estimated.");
   for (const Host* host : pool.in_order())
-    if (const auto power = books.power_of(host->name())) {
-      const bool metered = books.is_metered(host->name());
+    if (const auto power = accounts.power_of(host->name())) {
+      const bool metered = accounts.is_metered(host->name());
       text.line(label(*host) + ',' + label("source", metered ? "meter" : "estimate"),
                 thousandths(*power));
     }
@@ -124,11 +124,11 @@ void add_vm_io(Text& text, const Pool& pool) {
   }
 }
 
-void add_energy(Text& text, const EnergyBooks& books) {
-  const ports::Joules energy = books.sum();
+void add_energy(Text& text, const EnergyAccounts& accounts) {
+  const ports::Joules energy = accounts.sum();
   text.metric("nemuri_meter_up", "gauge",
               "1 if the watt meter gives readings that nemuri can use.");
-  for (const auto& [name, gauge] : books.meters())
+  for (const auto& [name, gauge] : accounts.meters())
     text.line(label("name", name), gauge.refused.empty() ? "1" : "0");
   text.metric("nemuri_energy_seconds_total", "counter",
               "Time for which energy was counted, summed over hosts and switches.");
@@ -167,7 +167,7 @@ void add_alerts(Text& text, const Alerts& alerts) {
 
 }  // namespace
 
-std::string metrics_of(const Controller& controller, const EnergyBooks& books,
+std::string metrics_of(const Controller& controller, const EnergyAccounts& accounts,
                        const TurnTimes& turns) {
   const Reconciler& reconciler = controller.reconciler();
   const Pool& pool = reconciler.pool();
@@ -190,10 +190,10 @@ std::string metrics_of(const Controller& controller, const EnergyBooks& books,
   text.line("", std::to_string(turns.slow));
   add_migrations(text, controller);
   add_alerts(text, reconciler.alerts());
-  add_hosts(text, pool, books);
+  add_hosts(text, pool, accounts);
   add_host_io(text, pool);
   add_vm_io(text, pool);
-  add_energy(text, books);
+  add_energy(text, accounts);
   return text.take();
 }
 

@@ -4,7 +4,7 @@
 #include <string>
 
 #include "actors/controller/controller.h"
-#include "actors/energy/books.h"
+#include "actors/energy/accounts.h"
 
 namespace actors {
 
@@ -14,7 +14,7 @@ struct TurnTimes {
   std::int64_t slow = 0;  ///< turns of 50 ms or more
 };
 
-std::string metrics_of(const Controller& controller, const EnergyBooks& books,
+std::string metrics_of(const Controller& controller, const EnergyAccounts& accounts,
                        const TurnTimes& turns);
 
 }  // namespace actors

@@ -4,7 +4,7 @@
 
 #include "actors/base/json.h"
 #include "actors/base/text.h"
-#include "actors/pool/doubt.h"
+#include "actors/pool/blockers.h"
 #include "actors/pool/migration_facts.h"
 #include "actors/views/power_status.h"
 
@@ -59,7 +59,7 @@ Json host_status(Instant now, const Pool& pool, const Host& host) {
   out["memory_kib"] = host.actor.info() ? host.actor.info()->memory.count : 0;
   out["allocated_kib"] = host.use.memory.count;
   out["memory_used_kib"] = pool.memory_of(host).count;
-  out["memory_limit_kib"] = host.terms.admission.most.memory.count;
+  out["memory_limit_kib"] = host.terms.admission.max.memory.count;
   out["vms"] = host.use.residents.size();
   out["needed_by"] = Pool::needed_by(host);
   out["maintenance"] = host.actor.in_maintenance();

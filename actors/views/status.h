@@ -2,7 +2,7 @@
 // for.
 #pragma once
 
-#include "actors/pool/shut_off.h"
+#include "actors/pool/start_checks.h"
 #include "actors/reconciler/reconciler.h"
 
 namespace actors {

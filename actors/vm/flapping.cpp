@@ -9,7 +9,7 @@ using reactor::Instant;
 
 namespace {
 
-constexpr std::int64_t kMostFlaps = 16;  // the cool-down is at its longest by then
+constexpr std::int64_t kMaxFlaps = 16;  // the cool-down is at its longest by then
 
 }  // namespace
 
@@ -24,7 +24,7 @@ void Flapping::came_back(Instant now, const FlappingSettings& settings) {
 std::int64_t Flapping::went_out(Instant now) {
   std::erase_if(flaps_, [&](Instant then) { return now - then >= std::chrono::days{1}; });
   const std::int64_t before = times();
-  if (before == kMostFlaps) flaps_.erase(flaps_.begin());
+  if (before == kMaxFlaps) flaps_.erase(flaps_.begin());
   flaps_.push_back(now);
   return before;
 }

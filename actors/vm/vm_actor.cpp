@@ -15,7 +15,7 @@ using reactor::Tick;
 
 namespace {
 
-constexpr std::int64_t kMostFailures = 16;  // more are not counted: the pause is at its longest
+constexpr std::int64_t kMaxFailures = 16;   // more are not counted: the pause is at its longest
 constexpr std::int64_t kMcoresPerPct = 10;  // of one vCPU
 constexpr Duration kShutsDownWithin{300'000};
 
@@ -31,7 +31,7 @@ std::optional<ReasonCode> alarm_in(const std::optional<Reason>& why) {
 
 }  // namespace
 
-struct VmActor::Turn {
+struct VmActor::Context {
   Instant now;
   const Settings& settings;
   const VmEvent& event;
@@ -43,11 +43,11 @@ struct VmActor::Turn {
 };
 
 std::optional<VmChanged> VmActor::on(Instant now, const Settings& settings, const VmEvent& event) {
-  Turn turn{now, settings, event};
+  Context context{now, settings, event};
   if (state_ == gone) return std::nullopt;
   const auto alarm = alarm_in(unmovable_);
-  note(turn);
-  Next next = step(turn);
+  note(context);
+  Next next = step(context);
   if (!next && state_ == unmanaged && unmovable_ && alarm != alarm_in(unmovable_))
     next = Step{unmanaged, *unmovable_};  // the state stays, but people must hear of this
   if (!next) return std::nullopt;
@@ -64,17 +64,17 @@ std::optional<VmChanged> VmActor::on(Instant now, const Settings& settings, cons
 }
 
 // Remembers these events in every state, so that none is lost when the state changes.
-void VmActor::note(const Turn& turn) {
-  if (const auto* terms = turn.get<StayTerms>()) {
+void VmActor::note(const Context& context) {
+  if (const auto* terms = context.get<StayTerms>()) {
     terms_ = *terms;
-    manual_until_ = std::min(manual_until_, turn.now + terms_.manual_hold);
+    manual_until_ = std::min(manual_until_, context.now + terms_.manual_hold);
   }
-  if (const auto* no = turn.get<Refused>(); no && no->why.code == not_stopped) stop_until_ = {};
-  if (const auto* measure = turn.get<Measure>()) {
+  if (const auto* no = context.get<Refused>(); no && no->why.code == not_stopped) stop_until_ = {};
+  if (const auto* measure = context.get<Measure>()) {
     average_ = measure->average;
     vcpus_ = measure->vcpus;
   }
-  if (const auto* movable = turn.get<Movable>()) {
+  if (const auto* movable = context.get<Movable>()) {
     unmovable_ = movable->why_not;
     listed_ = true;
   }
@@ -82,46 +82,47 @@ void VmActor::note(const Turn& turn) {
 
 // First the events that mean the same in every state. The switch has no `default:`, so that a new
 // state does not compile until it is handled here.
-VmActor::Next VmActor::step(Turn& turn) {
-  if (Next next = on_anywhere(turn)) return next;
+VmActor::Next VmActor::step(Context& context) {
+  if (Next next = on_anywhere(context)) return next;
   switch (state_) {
     case unknown: return on_unknown();
-    case running: return on_running(turn);
-    case pending: return on_pending(turn);
-    case waiting: return on_waiting(turn);
+    case running: return on_running(context);
+    case pending: return on_pending(context);
+    case waiting: return on_waiting(context);
     case moving:
-    case stranded: return on_moving(turn);
-    case unmanaged: return on_unmanaged(turn);
+    case stranded: return on_moving(context);
+    case unmanaged: return on_unmanaged(context);
     case gone: return {};
   }
   INVARIANT(false);
 }
 
-VmActor::Next VmActor::on_anywhere(Turn& turn) {
-  if (const auto* vanished = turn.get<Vanished>()) {
+VmActor::Next VmActor::on_anywhere(Context& context) {
+  if (const auto* vanished = context.get<Vanished>()) {
     host_ = vanished->last_on.value_or(host_);
     return Step{gone, vanished->why};
   }
-  if (const auto* event = turn.get<Placed>()) return placed(turn, *event);
-  if (const auto* found = turn.get<FoundMoving>(); found && at_rest()) return found_moving(*found);
-  if (turn.get<ToldToStop>() && at_rest()) return told_to_stop(turn);
+  if (const auto* event = context.get<Placed>()) return placed(context, *event);
+  if (const auto* found = context.get<FoundMoving>(); found && at_rest())
+    return found_moving(*found);
+  if (context.get<ToldToStop>() && at_rest()) return told_to_stop(context);
   if (unmovable_ && at_rest() && state_ != unmanaged) return Step{unmanaged, *unmovable_};
-  if (turn.get<Tick>()) return report_flapping(turn);
+  if (context.get<Tick>()) return report_flapping(context);
   return {};
 }
 
 // Keeps the VM in place while it shuts down. If it ended during a migration, it could count as
 // lost, and `on_lost: restart` would start it again.
-VmActor::Step VmActor::told_to_stop(const Turn& turn) {
-  stop_until_ = turn.now + kShutsDownWithin;
+VmActor::Step VmActor::told_to_stop(const Context& context) {
+  stop_until_ = context.now + kShutsDownWithin;
   return {has_target(state_) ? running : state_, {.code = stop_asked, .clears_at = stop_until_}};
 }
 
 // Reports a change of flapping when the VM is not migrating.
-VmActor::Next VmActor::report_flapping(const Turn& turn) {
+VmActor::Next VmActor::report_flapping(const Context& context) {
   const bool stands = state_ == running || state_ == pending || state_ == unmanaged;
-  const FlappingSettings& settings = turn.settings.flapping;
-  if (!stands || !flapping_.update(turn.now, settings)) return {};
+  const FlappingSettings& settings = context.settings.flapping;
+  if (!stands || !flapping_.update(context.now, settings)) return {};
   return Step{state_,
               {.code = ping_pong() ? ReasonCode::ping_pong : ReasonCode::ping_pong_over,
                .values = {settings.trips, settings.window.count()}}};
@@ -135,14 +136,14 @@ bool VmActor::at_rest() const {
 // The hold starts if the VM has changed its host. A VM that is seen for the first time gets a hold
 // only if it has migrated, because that may have been just now. The event is ignored during a
 // migration, because both hosts show the VM then.
-VmActor::Next VmActor::placed(const Turn& turn, const Placed& event) {
+VmActor::Next VmActor::placed(const Context& context, const Placed& event) {
   if (!at_rest() || host_ == event.host) return {};
   const bool first = host_.text.empty();
   host_ = event.host;
   terms_ = event.terms;
-  if (!first || event.moved) hold(turn);
+  if (!first || event.moved) hold(context);
   extend_hold(event.held_until, held_by_predecessor);
-  if (first) since_ = turn.now;
+  if (first) since_ = context.now;
   if (first) return Step{state_, {.code = first_seen, .about = host_.text}};
   average_.reset();
   const bool settled = state_ != unknown && state_ != unmanaged;
@@ -168,37 +169,37 @@ std::optional<std::int64_t> VmActor::threshold() const {
   return vcpus_ * kMcoresPerPct * *terms_.leave_below_pct;
 }
 
-VmActor::Next VmActor::on_running(Turn& turn) {
-  if (const auto* ticket = turn.get<Granted>()) return granted(*ticket);
-  if (const auto* place = turn.get<Queued>()) {
+VmActor::Next VmActor::on_running(Context& context) {
+  if (const auto* ticket = context.get<Granted>()) return granted(*ticket);
+  if (const auto* place = context.get<Queued>()) {
     target_ = place->target;
     motive_ = place->motive;
     return Step{pending, place->why};
   }
   const auto limit = threshold();
-  if (!turn.get<Measure>() || !average_ || !limit || average_->count >= *limit) return {};
-  if (turn.now < std::max(retry_at_, free_at())) return {};
+  if (!context.get<Measure>() || !average_ || !limit || average_->count >= *limit) return {};
+  if (context.now < std::max(retry_at_, free_at())) return {};
   motive_ = Motive::idle;
   return Step{pending,
               {.code = below_return_threshold,
-               .values = {average_->count, turn.settings.window.count(), *limit}}};
+               .values = {average_->count, context.settings.window.count(), *limit}}};
 }
 
-VmActor::Next VmActor::on_pending(Turn& turn) {
-  if (Next next = busy_again(turn)) return next;
-  if (const auto* no = turn.get<Refused>()) return refused(turn, *no);
-  if (const auto* ticket = turn.get<Granted>()) return granted(*ticket);
-  const auto* place = turn.get<Queued>();
+VmActor::Next VmActor::on_pending(Context& context) {
+  if (Next next = busy_again(context)) return next;
+  if (const auto* no = context.get<Refused>()) return refused(context, *no);
+  if (const auto* ticket = context.get<Granted>()) return granted(*ticket);
+  const auto* place = context.get<Queued>();
   if (!place || target_ == place->target) return {};
   target_ = place->target;
   return Step{pending, place->why};
 }
 
 // A VM asks to leave because it needs little. When it needs more again, it stays.
-VmActor::Next VmActor::busy_again(const Turn& turn) const {
+VmActor::Next VmActor::busy_again(const Context& context) const {
   const auto limit = threshold();
   const bool busy = motive_ == Motive::idle && limit && average_ && average_->count >= *limit;
-  if (!turn.get<Measure>() || !busy) return {};
+  if (!context.get<Measure>() || !busy) return {};
   return Step{running, {.code = above_return_threshold, .values = {average_->count, *limit}}};
 }
 
@@ -210,8 +211,8 @@ VmActor::Step VmActor::granted(const Granted& event) {
 }
 
 // A VM that asks by itself does so again each second. The tail shows each reason once.
-VmActor::Next VmActor::refused(const Turn& turn, const Refused& event) {
-  retry_at_ = turn.now + kReturnRetry;
+VmActor::Next VmActor::refused(const Context& context, const Refused& event) {
+  retry_at_ = context.now + kReturnRetry;
   if (event.why.code == ticket_expired) avoid_target();
   if (state_ != pending || motive_ != Motive::idle) return Step{running, event.why};
   target_ = {};
@@ -231,64 +232,64 @@ bool VmActor::listens() const {
   return state_ == unknown || leaves_by_itself || (may_leave && (state_ == running || asked));
 }
 
-VmActor::Next VmActor::on_waiting(Turn& turn) {
-  if (Next next = busy_again(turn)) return next;
-  if (const auto* slot = turn.get<Scheduled>()) {
+VmActor::Next VmActor::on_waiting(Context& context) {
+  if (Next next = busy_again(context)) return next;
+  if (const auto* slot = context.get<Scheduled>()) {
     slot_ = slot->why_not ? Slot::awaited : Slot::held;
     return slot->why_not ? Next{Step{waiting, *slot->why_not}} : Next{};
   }
-  if (turn.get<MigrationBegan>()) return Step{moving, {.code = migration_started}};
-  if (const auto* no = turn.get<Refused>()) return refused(turn, *no);
-  if (const auto* ticket = turn.get<Granted>()) return granted(*ticket);
-  return on_moving(turn);
+  if (context.get<MigrationBegan>()) return Step{moving, {.code = migration_started}};
+  if (const auto* no = context.get<Refused>()) return refused(context, *no);
+  if (const auto* ticket = context.get<Granted>()) return granted(*ticket);
+  return on_moving(context);
 }
 
-VmActor::Next VmActor::on_moving(Turn& turn) {
-  if (const auto* event = turn.get<CameTo>()) return came(turn, *event);
-  if (const auto* event = turn.get<MoveFailed>()) return move_failed(turn, *event);
-  if (const auto* event = turn.get<Broke>(); event && state_ == moving)
+VmActor::Next VmActor::on_moving(Context& context) {
+  if (const auto* event = context.get<CameTo>()) return came(context, *event);
+  if (const auto* event = context.get<MoveFailed>()) return move_failed(context, *event);
+  if (const auto* event = context.get<Broke>(); event && state_ == moving)
     return Step{stranded, event->why};
   return {};
 }
 
 // A VM that was paused looks idle until its window is full again. So it gets a hold, unless it
 // still has a longer one.
-VmActor::Next VmActor::on_unmanaged(const Turn& turn) {
+VmActor::Next VmActor::on_unmanaged(const Context& context) {
   if (unmovable_) return {};
-  extend_hold(turn.now + terms_.hold, held_to_measure);
+  extend_hold(context.now + terms_.hold, held_to_measure);
   return Step{unknown, {.code = movable_again}};
 }
 
 // A flapping VM stays where it has enough CPU, even though this keeps a host awake.
-VmActor::Step VmActor::came(const Turn& turn, const CameTo& event) {
-  const FlappingSettings& settings = turn.settings.flapping;
+VmActor::Step VmActor::came(const Context& context, const CameTo& event) {
+  const FlappingSettings& settings = context.settings.flapping;
   host_ = event.host;
   terms_ = event.terms;
   failures_ = 0;
   failed_.clear();
   cool_until_ = {};
   average_.reset();
-  hold(turn);
-  if (motive_ == Motive::asked) manual_until_ = turn.now + terms_.manual_hold;
+  hold(context);
+  if (motive_ == Motive::asked) manual_until_ = context.now + terms_.manual_hold;
   if (saves_power(motive_) || motive_ == Motive::evacuation)
-    flapping_.came_back(turn.now, settings);
-  if (motive_ == Motive::overload && flapping_.too_often(turn.now, settings))
-    cool(turn, flapping_.went_out(turn.now));
+    flapping_.came_back(context.now, settings);
+  if (motive_ == Motive::overload && flapping_.too_often(context.now, settings))
+    cool(context, flapping_.went_out(context.now));
   Reason reason = event.why;
   reason.clears_at = free_at();
   return {home(), std::move(reason)};
 }
 
-void VmActor::cool(const Turn& turn, std::int64_t before) {
-  const MigrationSettings& settings = turn.settings.migration;
-  cool_until_ = turn.now + doubled(settings.cool_down, before, settings.max_cool_down);
+void VmActor::cool(const Context& context, std::int64_t before) {
+  const MigrationSettings& settings = context.settings.migration;
+  cool_until_ = context.now + doubled(settings.cool_down, before, settings.max_cool_down);
 }
 
-VmActor::Step VmActor::move_failed(const Turn& turn, const MoveFailed& event) {
-  cool(turn, failures_);
-  failures_ = std::min(failures_ + 1, kMostFailures);
+VmActor::Step VmActor::move_failed(const Context& context, const MoveFailed& event) {
+  cool(context, failures_);
+  failures_ = std::min(failures_ + 1, kMaxFailures);
   if (event.why.code == migration_failed) avoid_target();
-  hold(turn, held_after_failure);
+  hold(context, held_after_failure);
   Reason reason = event.why;
   reason.clears_at = free_at();
   return {home(), std::move(reason)};
@@ -304,9 +305,9 @@ void VmActor::extend_hold(Instant until, ReasonCode cause) {
   hold_cause_ = cause;
 }
 
-void VmActor::hold(const Turn& turn, ReasonCode cause) {
+void VmActor::hold(const Context& context, ReasonCode cause) {
   hold_cause_ = cause;
-  hold_until_ = turn.now + terms_.hold;
+  hold_until_ = context.now + terms_.hold;
   manual_until_ = {};
 }
 

@@ -157,31 +157,31 @@ class VmActor {
     Reason reason;
   };
   using Next = std::optional<Step>;  ///< none: no change to report
-  struct Turn;                       ///< the data of one call of on()
+  struct Context;                    ///< the data of one call of on()
 
-  void note(const Turn& turn);
-  Next step(Turn& turn);
-  Next on_anywhere(Turn& turn);
+  void note(const Context& context);
+  Next step(Context& context);
+  Next on_anywhere(Context& context);
   Next on_unknown() const;
-  Next on_running(Turn& turn);
-  Next on_pending(Turn& turn);
-  Next on_waiting(Turn& turn);
-  Next on_moving(Turn& turn);
-  Next on_unmanaged(const Turn& turn);
-  Next placed(const Turn& turn, const Placed& event);
-  Next refused(const Turn& turn, const Refused& event);
-  Next busy_again(const Turn& turn) const;
+  Next on_running(Context& context);
+  Next on_pending(Context& context);
+  Next on_waiting(Context& context);
+  Next on_moving(Context& context);
+  Next on_unmanaged(const Context& context);
+  Next placed(const Context& context, const Placed& event);
+  Next refused(const Context& context, const Refused& event);
+  Next busy_again(const Context& context) const;
   Step granted(const Granted& event);
-  Step told_to_stop(const Turn& turn);
+  Step told_to_stop(const Context& context);
   Step found_moving(const FoundMoving& event);
-  Step came(const Turn& turn, const CameTo& event);
-  Step move_failed(const Turn& turn, const MoveFailed& event);
-  Next report_flapping(const Turn& turn);
-  void cool(const Turn& turn, std::int64_t before);
+  Step came(const Context& context, const CameTo& event);
+  Step move_failed(const Context& context, const MoveFailed& event);
+  Next report_flapping(const Context& context);
+  void cool(const Context& context, std::int64_t before);
   Reason cools() const;
   std::optional<Reason> why_held(reactor::Instant now) const;
   void avoid_target();
-  void hold(const Turn& turn, ReasonCode cause = ReasonCode::held);
+  void hold(const Context& context, ReasonCode cause = ReasonCode::held);
   void extend_hold(reactor::Instant until, ReasonCode cause);
   std::optional<std::int64_t> threshold() const;
   VmState home() const { return listed_ ? VmState::running : VmState::unknown; }

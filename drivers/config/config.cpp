@@ -19,7 +19,7 @@ namespace drivers::config {
 
 namespace {
 
-constexpr std::size_t kMostBytes = 4 << 20;  // 5 000 hosts with a BMC and a meter each
+constexpr std::size_t kMaxBytes = 4 << 20;  // 5 000 hosts with a BMC and a meter each
 constexpr actors::Kib kVmOverhead{100 << 10};
 
 Faults whole_file(std::string message) {
@@ -83,7 +83,7 @@ std::variant<YAML::Node, Faults> parsed(std::string_view text) {
 }
 
 std::variant<Loaded, Faults> read_text(std::string_view text, const StateReader& state) {
-  if (text.size() > kMostBytes) return whole_file("is larger than 4 MiB; is it a conf.yaml?");
+  if (text.size() > kMaxBytes) return whole_file("is larger than 4 MiB; is it a conf.yaml?");
   if (const auto fault = strange_character(text)) return Faults{*fault};
   const auto document = parsed(text);
   if (const auto* faults = std::get_if<Faults>(&document)) return *faults;
@@ -116,7 +116,7 @@ std::variant<Loaded, Faults> load(const std::string& path, const std::string& le
     return whole_file("cannot be read: there is no such file; `nemuri init` writes it");
   if (gone) return whole_file("cannot be read: " + gone.message());
   if (!std::filesystem::is_regular_file(status)) return whole_file("is not a regular file");
-  const auto text = reactor::read_file(path, kMostBytes);
+  const auto text = reactor::read_file(path, kMaxBytes);
   if (!text.ok()) return whole_file(text.error().detail);
   std::optional<Fault> denied;
   auto read = read_text(text.value(), [&](Loaded& into) {
@@ -136,7 +136,7 @@ std::variant<Loaded, Faults> load(const std::string& path, const std::string& le
 std::optional<Loaded> load_leniently(const std::string& path) {
   std::error_code gone;
   if (!std::filesystem::is_regular_file(path, gone)) return std::nullopt;
-  const auto text = reactor::read_file(path, kMostBytes);
+  const auto text = reactor::read_file(path, kMaxBytes);
   if (!text.ok()) return std::nullopt;
   Loaded out;
   const auto take = [&](const std::string& part) {

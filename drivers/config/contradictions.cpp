@@ -116,17 +116,17 @@ void check_roles(Reader& reader, const std::vector<actors::HostConfig>& hosts) {
 }
 
 // Returns the method's own `timeout` setting, or nullptr if this kind of method has none.
-const reactor::Duration* limit_of(const WakeMethodSettings& way) {
+const reactor::Duration* limit_of(const WakeMethodSettings& method) {
   return std::visit(
       [](const auto& settings) -> const reactor::Duration* {
         if constexpr (requires { settings.limit; }) return &settings.limit;
         return nullptr;
       },
-      way);
+      method);
 }
 
 // Returns the key of a TLS setting that is set although the URL is not https, or nullptr.
-const char* without_tls(const WakeMethodSettings& way) {
+const char* without_tls(const WakeMethodSettings& method) {
   return std::visit(
       [](const auto& settings) -> const char* {
         if constexpr (requires { settings.pin; }) {
@@ -135,11 +135,11 @@ const char* without_tls(const WakeMethodSettings& way) {
         }
         return nullptr;
       },
-      way);
+      method);
 }
 
-void check_way(Reader& reader, const std::string& label, const WakeMethodSettings& way,
-               reactor::Duration wake_method_timeout) {
+void check_method(Reader& reader, const std::string& label, const WakeMethodSettings& method,
+                  reactor::Duration wake_method_timeout) {
   const auto fault = [&](const std::string& key, std::string why) {
     const auto written = reader.places().find(label + key);
     const auto other = reader.places().find("power.wake_method_timeout");
@@ -148,19 +148,19 @@ void check_way(Reader& reader, const std::string& label, const WakeMethodSetting
       reader.fault(written != reader.places().end() ? written->second : other->second, label + key,
                    std::move(why));
   };
-  if (const auto* limit = limit_of(way); limit != nullptr && *limit > wake_method_timeout)
+  if (const auto* limit = limit_of(method); limit != nullptr && *limit > wake_method_timeout)
     fault("timeout",
           "must not be longer than power.wake_method_timeout, the time for one wake method");
-  if (const char* key = without_tls(way); key != nullptr && !reader.faulty(label + "url"))
+  if (const char* key = without_tls(method); key != nullptr && !reader.faulty(label + "url"))
     fault(key, "needs TLS, but the url is http; write https, or remove this setting");
 }
 
-void check_ways(Reader& reader, const Loaded& in) {
+void check_methods(Reader& reader, const Loaded& in) {
   if (reader.faulty("power.wake_method_timeout")) return;
   for (const auto& [host, power] : in.drivers.wake.hosts)
     for (std::size_t i = 0; i < power.wake.size(); ++i)
-      check_way(reader, label_of("hosts." + host.text + ".wake", i, power.wake[i]), power.wake[i],
-                in.settings.power.wake_method_timeout);
+      check_method(reader, label_of("hosts." + host.text + ".wake", i, power.wake[i]),
+                   power.wake[i], in.settings.power.wake_method_timeout);
 }
 
 // False if a host's name or role has a fault. That host may have the role that seems to be missing.
@@ -180,7 +180,7 @@ void check_together(Reader& reader, Loaded& loaded) {
        {of_loads(loaded.settings), of_times(loaded), of_redis(loaded.drivers.redis)})
     for (const Rule& rule : rules)
       apply(reader, rule, table);
-  check_ways(reader, loaded);
+  check_methods(reader, loaded);
   if (!reader.faulty("hosts"))
     reader.check_hosts("power.never_sleep", loaded.settings.power.never_sleep,
                        loaded.settings.hosts);

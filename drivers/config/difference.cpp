@@ -68,10 +68,10 @@ void compare_hosts(Loaded& before, Loaded& after, Changes& out) {
 
 void compare_rules(std::vector<actors::VmRule>& before, std::vector<actors::VmRule>& after,
                    Changes& out) {
-  const std::size_t most = std::max(before.size(), after.size());
-  before.resize(most);
-  after.resize(most);
-  for (std::size_t i = 0; i < most; ++i)
+  const std::size_t max = std::max(before.size(), after.size());
+  before.resize(max);
+  after.resize(max);
+  for (std::size_t i = 0; i < max; ++i)
     compare(rule_table(before[i]), rule_table(after[i]), "rules[" + std::to_string(i + 1) + "].",
             out);
 }

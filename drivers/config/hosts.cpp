@@ -72,11 +72,11 @@ bool given_before(Reader& reader, const YAML::Node& node, const std::string& lab
 }
 
 // Names each method by its kind, and numbers repeats: "exec", "exec 2".
-std::vector<std::string> names_of(const std::vector<WakeMethodSettings>& ways) {
+std::vector<std::string> names_of(const std::vector<WakeMethodSettings>& methods) {
   std::map<std::string, int> seen;
   std::vector<std::string> out;
-  for (const WakeMethodSettings& way : ways) {
-    const std::string kind{kind_of(way)};
+  for (const WakeMethodSettings& method : methods) {
+    const std::string kind{kind_of(method)};
     const int times = ++seen[kind];
     out.push_back(times == 1 ? kind : kind + " " + std::to_string(times));
   }

@@ -142,8 +142,8 @@ void Reader::list(const Setting& setting, const std::string& key, const YAML::No
   }
   if (const auto* names = std::get_if<Names>(&setting.slot)) read(*names, key, node);
   if (const auto* argv = std::get_if<Command>(&setting.slot)) read(*argv, key, node);
-  if (const auto* ways = std::get_if<WakeMethods>(&setting.slot))
-    read_wake_methods(*this, key, node, *ways->value);
+  if (const auto* methods = std::get_if<WakeMethods>(&setting.slot))
+    read_wake_methods(*this, key, node, *methods->value);
 }
 
 bool Reader::texts(const std::string& key, const YAML::Node& node, std::vector<std::string>& into) {

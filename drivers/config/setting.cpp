@@ -17,7 +17,7 @@ std::string listed(const std::vector<std::string>& words) {
 
 std::string range_of(const Number& to) {
   std::string out = to.or_zero ? show_quantity(0, to.measure) + " or " : std::string{};
-  return out + show_quantity(to.least, to.measure) + ".." + show_quantity(to.most, to.measure);
+  return out + show_quantity(to.min, to.measure) + ".." + show_quantity(to.max, to.measure);
 }
 
 void store(const Number& to, std::int64_t number) {
@@ -41,7 +41,7 @@ std::optional<std::string> put(const Number& to, const std::string& text) {
   if (const auto* fault = std::get_if<std::string>(&parsed)) return *fault;
   const std::int64_t number = std::get<std::int64_t>(parsed);
   const bool off = to.or_zero && number == 0;
-  if (!off && (number < to.least || number > to.most))
+  if (!off && (number < to.min || number > to.max))
     return text + " is out of range; allowed: " + range_of(to);
   store(to, number);
   return {};
@@ -58,7 +58,7 @@ std::optional<std::string> put(const TimeOrAuto& to, const std::string& text) {
 std::optional<std::string> put(const NumberOrAuto& to, const std::string& text) {
   std::int64_t number = 0;
   if (text == "auto") return to.value->reset(), std::nullopt;
-  if (auto fault = put(Number{&number, Measure::count, to.least, to.most}, text))
+  if (auto fault = put(Number{&number, Measure::count, to.min, to.max}, text))
     return *fault + "; or write auto";
   *to.value = number;
   return {};
@@ -112,10 +112,10 @@ std::string show(const Setting& setting) {
           [](const Names& from) { return listed(*from.value); },
           [](const Command& from) { return listed(*from.value); },
           [](const WakeMethods& from) {
-            std::vector<std::string> ways;
-            for (const WakeMethodSettings& way : *from.value)
-              ways.push_back(show(way));
-            return listed(ways);
+            std::vector<std::string> methods;
+            for (const WakeMethodSettings& method : *from.value)
+              methods.push_back(show(method));
+            return listed(methods);
           }},
       setting.slot);
 }
@@ -124,7 +124,7 @@ std::string allowed(const Setting& setting) {
   return std::visit(
       reactor::Overloaded{
           [](const Number& to) { return range_of(to); },
-          [](const NumberOrAuto& to) { return fmt::format("auto or {}..{}", to.least, to.most); },
+          [](const NumberOrAuto& to) { return fmt::format("auto or {}..{}", to.min, to.max); },
           [](const TimeOrAuto& to) {
             reactor::Duration any{};
             return "auto, " + range_of(to.of(any));

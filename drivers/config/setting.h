@@ -18,26 +18,26 @@
 
 namespace drivers::config {
 
-/// A number from `least` to `most`. Both limits are in the unit of `measure`.
+/// A number from `min` to `max`. Both limits are in the unit of `measure`.
 struct Number {
   std::variant<std::int64_t*, reactor::Duration*, actors::Kib*> value;
   Measure measure = Measure::count;
-  std::int64_t least = 0, most = 0;
+  std::int64_t min = 0, max = 0;
   bool or_zero = false;  ///< 0 is also allowed, and means off
 };
 
 /// A number within least..most, or `auto` (none).
 struct NumberOrAuto {
   std::optional<std::int64_t>* value;
-  std::int64_t least = 0, most = 0;
+  std::int64_t min = 0, max = 0;
 };
 
 /// A time within the limits (in ms), 0s, or `auto` (none).
 struct TimeOrAuto {
   std::optional<reactor::Duration>* value;
-  std::int64_t least = 0, most = 0;
+  std::int64_t min = 0, max = 0;
   Number of(reactor::Duration& time) const {
-    return {&time, Measure::milliseconds, least, most, true};
+    return {&time, Measure::milliseconds, min, max, true};
   }
 };
 

@@ -8,7 +8,7 @@ namespace drivers::config {
 
 namespace {
 
-constexpr std::size_t kLongest = 64;  // no key is longer, and the cost is quadratic
+constexpr std::size_t kMax = 64;  // no key is longer, and the cost is quadratic
 
 // Levenshtein's distance, one row of its table at a time.
 std::size_t distance(std::string_view from, std::string_view to) {
@@ -30,7 +30,7 @@ std::size_t distance(std::string_view from, std::string_view to) {
 std::string nearest(std::string_view word, const std::vector<std::string>& known) {
   std::string best;
   std::size_t limit = std::max<std::size_t>(2, word.size() / 3) + 1;
-  if (word.size() > kLongest) return best;
+  if (word.size() > kMax) return best;
   for (const std::string& candidate : known) {
     const std::size_t apart = distance(word, candidate);
     if (apart >= limit) continue;

@@ -17,20 +17,20 @@ constexpr std::int64_t kSecond = 1'000, kMinute = 60 * kSecond, kHour = 60 * kMi
                        kDay = 24 * kHour;
 constexpr std::int64_t kMebi = 1 << 20, kGibi = 1 << 30;
 
-Number time(reactor::Duration& value, std::int64_t least, std::int64_t most) {
-  return {&value, Measure::milliseconds, least, most};
+Number time(reactor::Duration& value, std::int64_t min, std::int64_t max) {
+  return {&value, Measure::milliseconds, min, max};
 }
-Number time_or_zero(reactor::Duration& value, std::int64_t least, std::int64_t most) {
-  return {&value, Measure::milliseconds, least, most, true};
+Number time_or_zero(reactor::Duration& value, std::int64_t min, std::int64_t max) {
+  return {&value, Measure::milliseconds, min, max, true};
 }
-Number share(std::int64_t& value, std::int64_t least, std::int64_t most) {
-  return {&value, Measure::percent, least, most};
+Number share(std::int64_t& value, std::int64_t min, std::int64_t max) {
+  return {&value, Measure::percent, min, max};
 }
-Number count(std::int64_t& value, std::int64_t least, std::int64_t most) {
-  return {&value, Measure::count, least, most};
+Number count(std::int64_t& value, std::int64_t min, std::int64_t max) {
+  return {&value, Measure::count, min, max};
 }
-Number bytes(std::int64_t& value, std::int64_t least, std::int64_t most) {
-  return {&value, Measure::bytes, least, most};
+Number bytes(std::int64_t& value, std::int64_t min, std::int64_t max) {
+  return {&value, Measure::bytes, min, max};
 }
 Number rate(std::int64_t& value) {
   return {&value, Measure::mebibytes_per_second, 1, 100'000, true};
@@ -193,7 +193,7 @@ Table power(actors::PowerSettings& p, DriverSettings& d) {
       {"power.max_sleep", TimeOrAuto{&p.max_sleep, 5 * kMinute, 30 * kDay},
        "A host wakes by itself after this time, even without controller and network. 0s: never. "
        "`auto`: 12h for `suspend`, and 7d for `poweroff`."},
-      {"power.max_cycles_per_day", NumberOrAuto{&p.max_cycles, 0, actors::kMostCyclesPerDay},
+      {"power.max_cycles_per_day", NumberOrAuto{&p.max_cycles, 0, actors::kMaxCyclesPerDay},
        "How often a host may go to sleep within 24 hours. This never prevents a wake. 0: no limit. "
        "`auto`: 4 for `poweroff`, and no limit for `suspend`."},
       {"power.never_sleep", Names{&p.never_sleep}, "Names or labels of hosts that stay awake."},
@@ -360,9 +360,9 @@ Table energy(EnergySettings& e) {
 
 // These settings are internal. The lab tests shorten them, to provoke races and to save time.
 Table for_lab_tests(actors::Settings& s, DriverSettings& d) {
-  return {
-      {"migration.look_again", time(s.migration.poll_interval, 100, kMinute)},
-      {"libvirt.reconnect_longest", time(d.libvirt.reconnect_longest, 500, kHour), "", kRestart}};
+  return {{"migration.look_again", time(s.migration.poll_interval, 100, kMinute)},
+          {"libvirt.max_reconnect_pause", time(d.libvirt.max_reconnect_pause, 500, kHour), "",
+           kRestart}};
 }
 
 }  // namespace

@@ -12,9 +12,9 @@ namespace drivers::config {
 
 namespace {
 
-constexpr std::size_t kLongestName = 64;
+constexpr std::size_t kMaxNameBytes = 64;
 // Linux allows 107 bytes. The path of the command socket is this path plus kCommandSocketEnd.
-constexpr std::size_t kLongestSocketPath = 107 - std::string_view{kCommandSocketEnd}.size();
+constexpr std::size_t kMaxSocketPathBytes = 107 - std::string_view{kCommandSocketEnd}.size();
 constexpr std::string_view kDefaultSocket = "/nemuri.sock";
 
 bool plain(char c) {
@@ -41,8 +41,8 @@ bool is_port(std::string_view text) {
 
 TextFault bad_name(const std::string& text) {
   if (text.empty()) return "is empty; expected a name";
-  if (text.size() <= kLongestName && std::ranges::all_of(text, plain)) return {};
-  return "'" + text.substr(0, kLongestName) +
+  if (text.size() <= kMaxNameBytes && std::ranges::all_of(text, plain)) return {};
+  return "'" + text.substr(0, kMaxNameBytes) +
          "' is not a valid name; allowed: up to 64 of the characters a-z A-Z 0-9 . _ -";
 }
 
@@ -56,9 +56,9 @@ TextFault bad_path(const std::string& text) {
 }
 
 TextFault bad_socket_path(const std::string& text) {
-  if (text.size() > kLongestSocketPath)
+  if (text.size() > kMaxSocketPathBytes)
     return "the path has " + std::to_string(text.size()) +
-           " bytes; allowed: " + std::to_string(kLongestSocketPath);
+           " bytes; allowed: " + std::to_string(kMaxSocketPathBytes);
   return bad_path(text);
 }
 
@@ -67,7 +67,7 @@ TextFault bad_absolute_path(const std::string& text) {
   if (auto fault = bad_path(text)) return fault;
   if (bad_socket_path(text + std::string{kDefaultSocket}))
     return "the path is too long: nemuri creates sockets below it, and their paths may have " +
-           std::to_string(kLongestSocketPath) + " bytes";
+           std::to_string(kMaxSocketPathBytes) + " bytes";
   return {};
 }
 

@@ -12,7 +12,7 @@ namespace drivers::config {
 
 namespace {
 
-constexpr std::size_t kLongestIpmiUser = 16, kLongestWebUser = 64;
+constexpr std::size_t kMaxIpmiUserBytes = 16, kMaxWebUserBytes = 64;
 constexpr std::size_t kSha256Base64 = 44;
 
 bool hex(char c) {
@@ -95,11 +95,11 @@ TextFault bad_bmc_address(const std::string& text) {
 }
 
 TextFault bad_ipmi_user(const std::string& text) {
-  return bad_user(text, kLongestIpmiUser);
+  return bad_user(text, kMaxIpmiUserBytes);
 }
 
 TextFault bad_web_user(const std::string& text) {
-  return bad_user(text, kLongestWebUser);
+  return bad_user(text, kMaxWebUserBytes);
 }
 
 TextFault bad_web_address(const std::string& text) {

@@ -30,44 +30,45 @@ Table table_of(ExecSettings& /*method*/) {
   return {};
 }
 
-Table table_of(WolSettings& way) {
-  return {
-      {"mac", Text{&way.mac, bad_mac}, "Address of the host's network card, in quotes."},
-      {"broadcast", Text{&way.broadcast, bad_broadcast}, "Broadcast address of the host's subnet."},
-      {"port", port(way.port), "UDP port."},
-      {"secure_on_file", Text{&way.secure_on_file, bad_secret},
-       "Secret with the SecureOn password."}};
+Table table_of(WolSettings& method) {
+  return {{"mac", Text{&method.mac, bad_mac}, "Address of the host's network card, in quotes."},
+          {"broadcast", Text{&method.broadcast, bad_broadcast},
+           "Broadcast address of the host's subnet."},
+          {"port", port(method.port), "UDP port."},
+          {"secure_on_file", Text{&method.secure_on_file, bad_secret},
+           "Secret with the SecureOn password."}};
 }
 
-Table table_of(IpmiSettings& way) {
-  return {{"address", Text{&way.address, bad_bmc_address}, "IP address or name of the BMC."},
-          {"port", port(way.port), "UDP port."},
-          {"user", Text{&way.user, bad_ipmi_user}, "A user with the privilege OPERATOR."},
-          {"password_file", Text{&way.password_file, bad_secret}, "Secret of up to 20 bytes."},
-          {"cipher_suite", suite(way.cipher_suite), "Newer BMCs may take only 17."},
-          {"timeout", limit(way.limit), "Timeout of one request."}};
+Table table_of(IpmiSettings& method) {
+  return {{"address", Text{&method.address, bad_bmc_address}, "IP address or name of the BMC."},
+          {"port", port(method.port), "UDP port."},
+          {"user", Text{&method.user, bad_ipmi_user}, "A user with the privilege OPERATOR."},
+          {"password_file", Text{&method.password_file, bad_secret}, "Secret of up to 20 bytes."},
+          {"cipher_suite", suite(method.cipher_suite), "Newer BMCs may take only 17."},
+          {"timeout", limit(method.limit), "Timeout of one request."}};
 }
 
-Table table_of(RedfishSettings& way) {
+Table table_of(RedfishSettings& method) {
   return {
-      {"url", Text{&way.url, bad_web_address}, "`https://ADDRESS` or `https://ADDRESS:PORT`."},
-      {"system", Text{&way.system, bad_resource_path},
+      {"url", Text{&method.url, bad_web_address}, "`https://ADDRESS` or `https://ADDRESS:PORT`."},
+      {"system", Text{&method.system, bad_resource_path},
        "The host, such as `/redfish/v1/Systems/1`. Needed only if the BMC has several systems."},
-      {"user", Text{&way.user, bad_web_user}, "A user with the role Operator."},
-      {"password_file", Text{&way.password_file, bad_secret}, "Secret with the password."},
-      {"ca_file", Text{&way.ca_file, bad_path}, "CA certificates, instead of those of the system."},
-      {"pin", Text{&way.pin, bad_pin}, "`sha256//...` of the BMC's own certificate."},
-      {"timeout", limit(way.limit), "Timeout of one request."}};
+      {"user", Text{&method.user, bad_web_user}, "A user with the role Operator."},
+      {"password_file", Text{&method.password_file, bad_secret}, "Secret with the password."},
+      {"ca_file", Text{&method.ca_file, bad_path},
+       "CA certificates, instead of those of the system."},
+      {"pin", Text{&method.pin, bad_pin}, "`sha256//...` of the BMC's own certificate."},
+      {"timeout", limit(method.limit), "Timeout of one request."}};
 }
 
-Table table_of(AmtSettings& way) {
-  return {{"url", Text{&way.url, bad_web_address},
+Table table_of(AmtSettings& method) {
+  return {{"url", Text{&method.url, bad_web_address},
            "`https://ADDRESS:16993`, or `http://ADDRESS:16992` without encryption."},
-          {"user", Text{&way.user, bad_web_user}, "A user of Intel AMT."},
-          {"password_file", Text{&way.password_file, bad_secret}, "Secret with the password."},
-          {"ca_file", Text{&way.ca_file, bad_path}, "As for `redfish`."},
-          {"pin", Text{&way.pin, bad_pin}, "As for `redfish`."},
-          {"timeout", limit(way.limit), "Timeout of one request. Use at least 20s."}};
+          {"user", Text{&method.user, bad_web_user}, "A user of Intel AMT."},
+          {"password_file", Text{&method.password_file, bad_secret}, "Secret with the password."},
+          {"ca_file", Text{&method.ca_file, bad_path}, "As for `redfish`."},
+          {"pin", Text{&method.pin, bad_pin}, "As for `redfish`."},
+          {"timeout", limit(method.limit), "Timeout of one request. Use at least 20s."}};
 }
 
 template <std::size_t... I>
@@ -77,14 +78,14 @@ std::vector<WakeMethodSettings> one_of_each(std::index_sequence<I...> /*all*/) {
 
 std::vector<std::string> all_kinds() {
   std::vector<std::string> out;
-  for (const WakeMethodSettings& way : wake_methods())
-    out.emplace_back(kind_of(way));
+  for (const WakeMethodSettings& method : wake_methods())
+    out.emplace_back(kind_of(method));
   return out;
 }
 
 std::optional<WakeMethodSettings> of_kind(const std::string& kind) {
-  for (const WakeMethodSettings& way : wake_methods())
-    if (kind_of(way) == kind) return way;
+  for (const WakeMethodSettings& method : wake_methods())
+    if (kind_of(method) == kind) return method;
   return {};
 }
 
@@ -95,82 +96,82 @@ std::string unknown_kind(const std::string& kind) {
   return "'" + kind.substr(0, 64) + "' is not a wake method; " + advice;
 }
 
-void read_way_settings(Reader& reader, const std::string& label, const YAML::Node& node,
-                       WakeMethodSettings& way) {
-  const Table table = wake_method_table(way);
+void read_method_settings(Reader& reader, const std::string& label, const YAML::Node& node,
+                          WakeMethodSettings& method) {
+  const Table table = wake_method_table(method);
   reader.map(node, {table, label, "", {}});
-  for (const std::string& key : required_keys(way))
+  for (const std::string& key : required_keys(method))
     if (!reader.places().contains(label + key))
       reader.fault(node.Mark(), label + key,
-                   "is missing; " + std::string{kind_of(way)} + " needs it");
+                   "is missing; " + std::string{kind_of(method)} + " needs it");
 }
 
 void read_value(Reader& reader, const std::string& key, const YAML::Node& value,
                 std::vector<WakeMethodSettings>& into) {
-  WakeMethodSettings& way = into.back();
-  if (auto* exec = std::get_if<ExecSettings>(&way); exec != nullptr && value.IsSequence())
+  WakeMethodSettings& method = into.back();
+  if (auto* exec = std::get_if<ExecSettings>(&method); exec != nullptr && value.IsSequence())
     reader.command(key, value, exec->argv);
   else if (exec != nullptr)
     reader.fault(value.Mark(), key,
                  "exec is not a list here; expected an argument list, such as "
                  "[/usr/sbin/etherwake, MAC]");
   else if (value.IsMap())
-    read_way_settings(reader, label_of(key, into.size() - 1, way), value, way);
+    read_method_settings(reader, label_of(key, into.size() - 1, method), value, method);
   else
     reader.fault(value.Mark(), key,
-                 std::string{kind_of(way)} + " is a section; expected its settings below it");
+                 std::string{kind_of(method)} + " is a section; expected its settings below it");
 }
 
-void read_way(Reader& reader, const std::string& key, const YAML::Node& node,
-              std::vector<WakeMethodSettings>& into) {
+void read_method(Reader& reader, const std::string& key, const YAML::Node& node,
+                 std::vector<WakeMethodSettings>& into) {
   if (!node.IsMap() || node.size() != 1 || !node.begin()->first.IsScalar())
     return reader.fault(node.Mark(), key,
                         fmt::format("has an item that is not a wake method; expected one key, of "
                                     "{}, such as `exec: [argument, ...]`",
                                     fmt::join(all_kinds(), ", ")));
   const YAML::Node kind = node.begin()->first;
-  const auto way = of_kind(kind.Scalar());
-  if (!way) return reader.fault(kind.Mark(), key, unknown_kind(kind.Scalar()));
-  into.push_back(*way);
+  const auto method = of_kind(kind.Scalar());
+  if (!method) return reader.fault(kind.Mark(), key, unknown_kind(kind.Scalar()));
+  into.push_back(*method);
   read_value(reader, key, node.begin()->second, into);
 }
 
 }  // namespace
 
-Keys required_keys(const WakeMethodSettings& way) {
+Keys required_keys(const WakeMethodSettings& method) {
   static const std::map<std::string_view, Keys> kNeeded{
       {WolSettings::kKind, {"mac", "broadcast"}},
       {IpmiSettings::kKind, {"address", "user", "password_file"}},
       {RedfishSettings::kKind, {"url", "user", "password_file"}},
       {AmtSettings::kKind, {"url", "password_file"}}};
-  const auto found = kNeeded.find(kind_of(way));
+  const auto found = kNeeded.find(kind_of(method));
   return found == kNeeded.end() ? Keys{} : found->second;
 }
 
 const std::vector<WakeMethodSettings>& wake_methods() {
-  static const auto kWays =
+  static const auto kMethods =
       one_of_each(std::make_index_sequence<std::variant_size_v<WakeMethodSettings>>{});
-  return kWays;
+  return kMethods;
 }
 
-Table wake_method_table(WakeMethodSettings& way) {
-  return std::visit([](auto& settings) { return table_of(settings); }, way);
+Table wake_method_table(WakeMethodSettings& method) {
+  return std::visit([](auto& settings) { return table_of(settings); }, method);
 }
 
-std::string label_of(const std::string& key, std::size_t place, const WakeMethodSettings& way) {
+std::string label_of(const std::string& key, std::size_t place, const WakeMethodSettings& method) {
   std::string out = key + "[" + std::to_string(place + 1) + "].";
-  return out.append(kind_of(way)).append(".");
+  return out.append(kind_of(method)).append(".");
 }
 
 void read_wake_methods(Reader& reader, const std::string& key, const YAML::Node& node,
                        std::vector<WakeMethodSettings>& into) {
-  for (const YAML::Node& way : node)
-    read_way(reader, key, way, into);
+  for (const YAML::Node& method : node)
+    read_method(reader, key, method, into);
 }
 
-std::string show(const WakeMethodSettings& way) {
-  std::string out = std::string{kind_of(way)} + ": ";
-  WakeMethodSettings shown = way;
+std::string show(const WakeMethodSettings& method) {
+  std::string out = std::string{kind_of(method)} + ": ";
+  WakeMethodSettings shown = method;
   if (auto* exec = std::get_if<ExecSettings>(&shown))
     return out + show(Setting{"exec", Command{&exec->argv}});
   std::string settings;

@@ -79,7 +79,7 @@ class Fields {
     return out;
   }
   std::int64_t number() {
-    const auto value = actors::to_number(text(), 0, actors::kMostAmount);
+    const auto value = actors::to_number(text(), 0, actors::kMaxAmount);
     good_ = good_ && value;
     return good_ ? *value : 0;
   }

@@ -47,7 +47,7 @@ struct Request {
   Login login;
   Trust trust;
   reactor::Duration limit{5'000};  ///< for everything: name lookup, connection, login, answer
-  std::size_t longest_answer = 64UL * 1024;  ///< bytes of the body
+  std::size_t max_answer_bytes = 64UL * 1024;  ///< bytes of the body
 };
 
 struct Answer {

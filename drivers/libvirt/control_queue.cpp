@@ -14,7 +14,7 @@ ControlQueue::ControlQueue(Scope& scope, const LibvirtSettings& settings, OnHung
     : scope_(scope),
       settings_(settings),
       on_hung_(std::move(on_hung)),
-      pool_(scope, 2 * static_cast<std::size_t>(settings.control_calls), kMostWaiting) {}
+      pool_(scope, 2 * static_cast<std::size_t>(settings.control_calls), kMaxWaiting) {}
 
 std::uint64_t ControlQueue::admit(Call call) {
   calls_.emplace(next_, std::move(call));
@@ -26,7 +26,7 @@ std::uint64_t ControlQueue::admit(Call call) {
 void ControlQueue::enqueue(std::uint64_t id, std::function<bool()> start) {
   calls_.at(id).start = std::move(start);
   std::deque<std::uint64_t>& calls = waiting_[calls_.at(id).line.host];
-  const bool room = calls.size() < kMostWaiting;
+  const bool room = calls.size() < kMaxWaiting;
   if (room) calls.push_back(id);
   scope_.after(room ? settings_.call_timeout : reactor::Duration::zero(),
                [this, id] { deadline(id); });

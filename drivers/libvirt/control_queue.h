@@ -31,7 +31,7 @@ namespace drivers::libvirt {
 /// A connection is cut when a call takes this many times its limit (40 s by default). libvirt waits
 /// at most 30 s for the job lock of a domain, so such a wait cuts no connection.
 inline constexpr int kHungLimits = 4;
-inline constexpr std::size_t kMostWaiting = 4'096;  ///< calls to one host
+inline constexpr std::size_t kMaxWaiting = 4'096;  ///< calls to one host
 
 class ControlQueue {
  public:

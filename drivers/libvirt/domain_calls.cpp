@@ -196,7 +196,7 @@ Result<Description> describe(const Conn& conn, const VmId& vm) {
   constexpr unsigned kFlags = VIR_DOMAIN_XML_MIGRATABLE | VIR_DOMAIN_XML_SECURE;
   auto text =
       take_text(domain.get() != nullptr ? virDomainGetXMLDesc(domain.get(), kFlags) : nullptr);
-  if (text && text->size() > xml::kLongestDefinition)
+  if (text && text->size() > xml::kMaxDefinitionBytes)
     return reactor::Error{Errc::refused,
                           tried + ": it is longer than 256 KiB; shorten its metadata"};
   const bool persistent = text && virDomainIsPersistent(domain.get()) != 0;

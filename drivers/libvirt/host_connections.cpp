@@ -12,13 +12,13 @@ using actors::HostId;
 using reactor::Duration;
 
 namespace {
-constexpr int kMostLooks = 5;    // listings; after the last, new events are reported after the list
-constexpr int kMostThreads = 2;  // per host; some attempts cannot be stopped, as in a DNS lookup
-constexpr std::size_t kMostConnects = 10'000;
+constexpr int kMaxLooks = 5;    // listings; after the last, new events are reported after the list
+constexpr int kMaxThreads = 2;  // per host; some attempts cannot be stopped, as in a DNS lookup
+constexpr std::size_t kMaxConnects = 10'000;
 constexpr Duration kReconnectFirst{500};
-constexpr std::size_t kMostDomains = 4'096;
+constexpr std::size_t kMaxDomains = 4'096;
 // Each event is an input of the controller. A host that exceeds this rate is cut off for a while.
-constexpr int kMostEvents = 10'000;
+constexpr int kMaxEvents = 10'000;
 constexpr Duration kEventsIn{10'000}, kCutOffFor{60'000};
 }  // namespace
 
@@ -31,7 +31,7 @@ HostConnections::HostConnections(reactor::Loop& loop, Scope& scope, EventLoop& e
       last_owner_(last_owner),
       told_(std::move(told)),
       reach_(loop),
-      pool_(scope, 2 * static_cast<std::size_t>(settings.control_calls), kMostConnects) {}
+      pool_(scope, 2 * static_cast<std::size_t>(settings.control_calls), kMaxConnects) {}
 
 HostConnections::~HostConnections() = default;
 
@@ -79,7 +79,7 @@ void HostConnections::connect(const HostId& host) {
   link.attempt = ++last_owner_;
   const reactor::Duration cut_off = cut_off_until_[host] - scope_.now();
   if (cut_off > reactor::Duration{}) return connect_after(cut_off, host, link);
-  if (threads_[host] >= kMostThreads) return connect_after(kReconnectFirst, host, link);
+  if (threads_[host] >= kMaxThreads) return connect_after(kReconnectFirst, host, link);
   link.state = State::connecting;
   link.looks = 0;
   link.early.clear();
@@ -157,9 +157,9 @@ void HostConnections::settle(const HostId& host, Owner attempt, const Looks& loo
   Peer* link = current(host, attempt);
   if (link == nullptr) return retire(attempt);
   if (!looks.ok()) return lose(host, *link, looks.error().detail);
-  if (const std::size_t count = looks.value().domains.size(); count > kMostDomains)
+  if (const std::size_t count = looks.value().domains.size(); count > kMaxDomains)
     return cut_off(host, *link, "it has " + std::to_string(count) + " VMs, which is too many");
-  if (!link->early.empty() && link->looks < kMostLooks) return look(host, attempt);
+  if (!link->early.empty() && link->looks < kMaxLooks) return look(host, attempt);
   link->state = State::up;
   link->pause = kReconnectFirst;
   link->why_down.clear();
@@ -176,7 +176,7 @@ void HostConnections::hear(const HostId& host, Owner attempt, const Announcement
     return lose(host, *link, link->uri + ": " + closed->why);
   if (floods(*link)) return cut_off(host, *link, "it sends too many events");
   if (const auto* event = std::get_if<LifecycleEvent>(&announcement)) link->named.insert(event->vm);
-  if (link->named.size() > kMostDomains)
+  if (link->named.size() > kMaxDomains)
     return lose(host, *link, link->uri + ": it has many new VMs, so nemuri counts them again");
   if (link->state == State::up)
     told_.announced(host, announcement);
@@ -190,7 +190,7 @@ bool HostConnections::floods(Peer& link) const {
     link.counted_since = now;
     link.events = 0;
   }
-  return ++link.events > kMostEvents;
+  return ++link.events > kMaxEvents;
 }
 
 void HostConnections::cut_off(const HostId& host, Peer& link, const std::string& why) {
@@ -213,7 +213,7 @@ void HostConnections::retry(const HostId& host, Peer& link, const std::string& w
   link.named.clear();
   link.attempt = ++last_owner_;
   connect_after(link.pause, host, link);
-  link.pause = std::min(2 * link.pause, settings_.reconnect_longest);
+  link.pause = std::min(2 * link.pause, settings_.max_reconnect_pause);
 }
 
 void HostConnections::connect_after(reactor::Duration pause, const HostId& host, Peer& link) {

@@ -34,16 +34,16 @@ using reactor::Unit;
 
 namespace {
 
-constexpr std::size_t kMostMigrationCalls = 20'000;  // the core has the real limit
-constexpr int kStartTimeouts = 30;  // times `libvirt.call_timeout`, so five minutes
+constexpr std::size_t kMaxMigrationCalls = 20'000;  // the core has the real limit
+constexpr int kStartTimeouts = 30;                  // times `libvirt.call_timeout`, so five minutes
 
 constexpr Duration kSwitchRetry{40};
-constexpr Duration kSwitchRetryLongest{250};  // for a migration that begins slowly
+constexpr Duration kMaxSwitchRetry{250};  // for a migration that begins slowly
 constexpr int kTriesUntilSlower = 80;
-constexpr Duration kRemovalPause{250}, kRemovalPauseLongest{16'000};
+constexpr Duration kRemovalPause{250}, kMaxRemovalPause{16'000};
 
 Duration switch_pause(int tries) {
-  return std::min((1 + tries / kTriesUntilSlower) * kSwitchRetry, kSwitchRetryLongest);
+  return std::min((1 + tries / kTriesUntilSlower) * kSwitchRetry, kMaxSwitchRetry);
 }
 
 /// Wraps a function of domain_calls.h for one VM.
@@ -68,7 +68,7 @@ Hypervisor::Hypervisor(reactor::Loop& loop, const LibvirtSettings& settings,
       scope_(loop),
       peers_(loop, scope_, events_, settings_, last_owner_, connection_events()),
       lane_(scope_, settings_, [this](Owner owner) { events_.cut(owner); }),
-      migrate_pool_(scope_, kMostMigrationCalls, 0) {}
+      migrate_pool_(scope_, kMaxMigrationCalls, 0) {}
 
 Hypervisor::~Hypervisor() {
   while (!events_.cut_all())
@@ -147,7 +147,7 @@ void Hypervisor::look_up(const HostId& host, const VmId& vm, Done<DomainStatus> 
 // libvirt then removes the definition without an event. So if we have reported such a definition,
 // check it a few more times, and add the missing event when it is gone.
 void Hypervisor::await_removal(const HostId& host, const VmId& vm, Duration pause) {
-  if (pause > kRemovalPauseLongest || !awaited_removals_.emplace(host, vm).second) return;
+  if (pause > kMaxRemovalPause || !awaited_removals_.emplace(host, vm).second) return;
   const auto checked = [this, host, vm, pause](const Result<DomainStatus>& look) {
     awaited_removals_.erase({host, vm});
     if (!peers_.find(host)) return;  // the next connection lists all domains
@@ -242,11 +242,11 @@ void Hypervisor::resume_postcopy(const MigrateCall& call, Done<Unit> done) {
 // A host can keep its calls from ending, even after their migrations. Working hosts never reach
 // this limit, because a target has only 64 ports for migrations.
 bool Hypervisor::has_room_for(const MigrateCall& call) const {
-  constexpr std::int64_t kMostOfPair = 64;
+  constexpr std::int64_t kMaxOfPair = 64;
   return std::ranges::count_if(migrations_, [&](const auto& known) {
            return known.second.call.source == call.source &&
                   known.second.call.target == call.target;
-         }) < kMostOfPair;
+         }) < kMaxOfPair;
 }
 
 std::optional<Owner> Hypervisor::begin(const MigrateCall& call, MigrateKind kind, Done<Unit> done) {

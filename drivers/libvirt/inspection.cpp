@@ -50,12 +50,12 @@ class Budget {
 // libvirt copies as many counts as the host sends, even if we asked for fewer. So the buffer has
 // room for the maximum of libvirt's protocol (REMOTE_NODE_MAX_CELLS).
 std::vector<FreePages> free_pages(const Conn& conn, const std::vector<Kib>& sizes) {
-  constexpr std::size_t kMostCounts = 1'024;
+  constexpr std::size_t kMaxCounts = 1'024;
   if (sizes.empty()) return {};
   std::vector<unsigned> asked(sizes.size());
   std::ranges::transform(sizes, asked.begin(),
                          [](const Kib& size) { return static_cast<unsigned>(size.count); });
-  std::vector<unsigned long long> counts(std::max(sizes.size(), kMostCounts));
+  std::vector<unsigned long long> counts(std::max(sizes.size(), kMaxCounts));
   const int got = virNodeGetFreePages(conn.get(), static_cast<unsigned>(asked.size()), asked.data(),
                                       -1, 1, counts.data(), 0);  // -1: sum of all NUMA cells
   std::vector<FreePages> out;
@@ -106,7 +106,7 @@ void read_vms(const Conn& conn, const std::vector<VmId>& vms, const std::string&
     if (!read || !budget.admits(read->requirements)) continue;
     into.vms.push_back(std::move(read->requirements));
     if (!read->cpu || std::ranges::count(into.cpus, read->cpu->id, &GuestCpu::id) > 0) continue;
-    if (into.cpus.size() < actors::ports::kMostCpus) into.cpus.push_back(*std::move(read->cpu));
+    if (into.cpus.size() < actors::ports::kMaxCpus) into.cpus.push_back(*std::move(read->cpu));
   }
 }
 

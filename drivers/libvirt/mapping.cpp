@@ -77,9 +77,9 @@ std::int64_t number(const virTypedParameter& param) {
     case VIR_TYPED_PARAM_INT: return param.value.i;
     case VIR_TYPED_PARAM_UINT: return param.value.ui;
     case VIR_TYPED_PARAM_LLONG:
-      return std::clamp<std::int64_t>(param.value.l, -1, actors::kMostAmount);
+      return std::clamp<std::int64_t>(param.value.l, -1, actors::kMaxAmount);
     case VIR_TYPED_PARAM_ULLONG:
-      return param.value.ul <= actors::kMostAmount ? static_cast<std::int64_t>(param.value.ul) : -1;
+      return param.value.ul <= actors::kMaxAmount ? static_cast<std::int64_t>(param.value.ul) : -1;
     default: return -1;
   }
 }
@@ -112,10 +112,10 @@ std::optional<DomainEvent> to_event(int event, int detail) {
 }
 
 std::optional<DomainEvent> EventReader::read(const actors::VmId& vm, int event, int detail) {
-  constexpr std::size_t kMost = 256;  // a compromised host can name any number of VMs
+  constexpr std::size_t kMax = 256;  // a compromised host can name any number of VMs
   if (event == VIR_DOMAIN_EVENT_SHUTDOWN && detail == VIR_DOMAIN_EVENT_SHUTDOWN_HOST)
     terminated_.push_back(vm);
-  if (terminated_.size() > kMost) terminated_.pop_front();
+  if (terminated_.size() > kMax) terminated_.pop_front();
   const bool is_over = event == VIR_DOMAIN_EVENT_STOPPED || event == VIR_DOMAIN_EVENT_STARTED;
   const bool terminated = is_over && std::erase(terminated_, vm) > 0;
   const auto domain_event = to_event(event, detail);

@@ -56,7 +56,7 @@ class SnapshotReader {
   // Ignores the count that the host claims, as all_domains() does.
   template <class T>
   std::optional<Error> add(int (*list_all)(virDomainPtr, T***, unsigned), unsigned flags) {
-    constexpr std::size_t kLeastBytes = 1'024;  // limits the number of entries, too
+    constexpr std::size_t kMinBytes = 1'024;  // limits the number of entries, too
     T** array = nullptr;
     if (list_all(domain_, &array, flags) < 0) return unreadable();
     std::vector<std::unique_ptr<T, FreeSnapshot>> listed;
@@ -66,8 +66,8 @@ class SnapshotReader {
     for (const auto& one : listed) {
       auto metadata = metadata_of(one.get());
       if (!metadata) return unreadable();
-      bytes_ += std::max(metadata->name.size() + metadata->xml.size(), kLeastBytes);
-      if (bytes_ > actors::ports::kMostSnapshotBytes)
+      bytes_ += std::max(metadata->name.size() + metadata->xml.size(), kMinBytes);
+      if (bytes_ > actors::ports::kMaxSnapshotBytes)
         return Error{Errc::refused, actors::ports::kTooManySnapshots};
       all_.push_back(*std::move(metadata));
     }

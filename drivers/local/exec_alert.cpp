@@ -14,13 +14,13 @@ using reactor::Unit;
 void ExecAlert::tell(const std::string& line, Done<Unit> done) {
   const auto& argv = settings_.argv;
   if (argv.empty()) return;
-  if (waiting_.size() < kMostAlertsWaiting) {
+  if (waiting_.size() < kMaxAlertsWaiting) {
     waiting_.push_back({{argv, settings_.limit, line + "\n"}, std::move(done)});
     return serve();
   }
   loop_.post([done = std::move(done), command = argv.front()] {
     done(Error{Errc::unreachable, command + " was not started: " +
-                                      std::to_string(kMostAlertsWaiting) + " alerts wait already"});
+                                      std::to_string(kMaxAlertsWaiting) + " alerts wait already"});
   });
 }
 

@@ -14,7 +14,7 @@ namespace drivers::local {
 
 /// If this many alerts wait, tell() fails for further ones. nemuri repeats an alert later, but does
 /// not repeat the message that an alert has ended.
-inline constexpr std::size_t kMostAlertsWaiting = 100;
+inline constexpr std::size_t kMaxAlertsWaiting = 100;
 
 class ExecAlert {
  public:

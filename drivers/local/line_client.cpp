@@ -18,8 +18,8 @@ namespace {
 using json = nlohmann::ordered_json;
 using reactor::Duration;
 
-constexpr Duration kPatience{200};  // without a request by then, a client gets the live tail
-constexpr Duration kLook{1'000};    // how often we check that a client still reads
+constexpr Duration kRequestTimeout{200};  // without a request by then, a client gets the live tail
+constexpr Duration kLook{1'000};          // how often we check that a client still reads
 
 uv_stream_t* stream(const reactor::Owned<uv_pipe_t>& pipe) {
   return reinterpret_cast<uv_stream_t*>(pipe.get());
@@ -52,15 +52,15 @@ LineClient::LineClient(const Setting& setting, reactor::Owned<uv_pipe_t> pipe)
       timer_(setting.loop, [this] { on_timer(); }),
       user_(user_of(pipe_)) {
   pipe_->data = this;
-  timer_.start(kPatience, kLook);
+  timer_.start(kRequestTimeout, kLook);
   read_on();
 }
 
 void LineClient::read_on() {
   const auto allocate = [](uv_handle_t* handle, std::size_t, uv_buf_t* room) {
     LineClient* client = owner(handle->data);
-    const std::size_t size = std::min(client->buffer_.size(),
-                                      client->setting_.longest_request - client->requests_.size());
+    const std::size_t size = std::min(
+        client->buffer_.size(), client->setting_.max_request_bytes - client->requests_.size());
     *room = uv_buf_init(client->buffer_.data(), static_cast<unsigned>(size));
   };
   const auto read = [](uv_stream_t* from, ssize_t size, const uv_buf_t*) {
@@ -93,10 +93,11 @@ void LineClient::serve_requests(bool at_end) {
   }
   if (writing_ || broken_ || throttled_ || confirming_) return;
   if (at_end && !requests_.empty()) return serve(std::exchange(requests_, {}));
-  if (requests_.size() < setting_.longest_request) return;
+  if (requests_.size() < setting_.max_request_bytes) return;
   requests_.clear();
   if (!std::exchange(skipping_, true))
-    say_error("the request is longer than " + std::to_string(setting_.longest_request) + " bytes");
+    say_error("the request is longer than " + std::to_string(setting_.max_request_bytes) +
+              " bytes");
 }
 
 void LineClient::rest(Duration pause) {
@@ -182,7 +183,7 @@ void LineClient::send_batches() {
 // If the client is too far behind, skips whole batches and tells it how many lines it lost.
 void LineClient::catch_up() {
   std::int64_t from = std::max(next_, setting_.log.first());
-  if (from >= live_from_) from = std::max(from, setting_.log.within(setting_.most_behind));
+  if (from >= live_from_) from = std::max(from, setting_.log.within(setting_.max_behind));
   if (from == next_) return;
   const std::int64_t line =
       from < setting_.log.end() ? setting_.log.at(from).first_line : setting_.log.lines();

@@ -1,8 +1,8 @@
 // One client of the tail socket.
 //
-// A client that sends no request within kPatience gets all new lines. nemuri reads no more requests
-// from a client while it waits to write to it, so answers cannot pile up. All clients together have
-// a budget of CPU time for their requests. When it is used up, requests wait.
+// A client that sends no request within kRequestTimeout gets all new lines. nemuri reads no more
+// requests from a client while it waits to write to it, so answers cannot pile up. All clients
+// together have a budget of CPU time for their requests. When it is used up, requests wait.
 #pragma once
 
 #include <sys/types.h>
@@ -30,8 +30,8 @@ class LineClient {
     reactor::Loop& loop;
     const TailLog& log;
     reactor::Duration no_progress;  ///< a client that reads nothing for so long is closed
-    std::size_t most_behind;        ///< bytes; a client that is further behind loses lines
-    std::size_t longest_request;
+    std::size_t max_behind;         ///< bytes; a client that is further behind loses lines
+    std::size_t max_request_bytes;
     reactor::Budget& budget;
     std::function<std::string(const std::string&)> answer;
     Confirm confirm;  ///< may be empty
@@ -84,14 +84,14 @@ class LineClient {
   /// Set while an answer waits for `confirm`. Later requests wait, too.
   std::shared_ptr<LineClient*> confirming_;
   bool skipping_ = false;  ///< we discard the rest of a request that was too long
-  bool asked_ = false;     ///< the client sent a valid request, or kPatience is over
+  bool asked_ = false;     ///< the client sent a valid request, or kRequestTimeout is over
   bool following_ = false;
   bool writing_ = false;
   bool ended_ = false;  ///< the client sends nothing more, but may still read
   bool broken_ = false;
   std::int64_t next_ = 0;  ///< number of the next batch to send
   std::int64_t next_line_ = 0;
-  std::int64_t live_from_ = 0;  ///< earlier batches are history; `most_behind` ignores them
+  std::int64_t live_from_ = 0;  ///< earlier batches are history; `max_behind` ignores them
   std::size_t queued_ = 0;      ///< bytes that libuv had not sent when we last checked
   reactor::Instant progress_;
 };

@@ -29,7 +29,7 @@ LineServer::LineServer(reactor::Loop& loop, Options options, Answer answer, Conf
                log_,
                options_.no_progress,
                options_.client_bytes,
-               options_.longest_request,
+               options_.max_request_bytes,
                budget_,
                std::move(answer),
                std::move(confirm),
@@ -66,11 +66,11 @@ void LineServer::accept() {
   if (uv_accept(reinterpret_cast<uv_stream_t*>(listener_.get()),
                 reinterpret_cast<uv_stream_t*>(pipe.get())) != 0)
     return;
-  if (clients_.size() >= kMostClients) make_room();
+  if (clients_.size() >= kMaxClients) make_room();
   clients_.push_back(std::make_unique<LineClient>(setting_, std::move(pipe)));
 }
 
-// Closes one client (see kMostClients), so that neither idle connections nor one user can keep the
+// Closes one client (see kMaxClients), so that neither idle connections nor one user can keep the
 // others out. If several clients qualify, closes the oldest.
 void LineServer::make_room() {
   std::map<uid_t, std::size_t> connections;

@@ -24,7 +24,7 @@ namespace drivers::local {
 
 /// If one more client connects, nemuri closes a client of the user who has the most. It prefers a
 /// client that never sent a request.
-inline constexpr std::size_t kMostClients = 64;
+inline constexpr std::size_t kMaxClients = 64;
 
 class LineServer {
  public:
@@ -34,7 +34,7 @@ class LineServer {
     std::size_t client_bytes = 4UL * 1024 * 1024;    ///< a longer backlog loses lines
     std::size_t history_bytes = 16UL * 1024 * 1024;  ///< at least client_bytes are kept
     reactor::Duration no_progress{30'000};  ///< a client that reads nothing for so long is closed
-    std::size_t longest_request = 4'096;
+    std::size_t max_request_bytes = 4'096;
   };
   /// Answers a request with one line of JSON, without a newline at the end.
   using Answer = std::function<std::string(const std::string& request)>;

@@ -27,7 +27,7 @@ void TailLog::seal(reactor::Instant now) {
   next.first_line = open_.first_line + open_.lines;
   next.begin = open_.begin + static_cast<std::int64_t>(open_.text.size());
   batches_.push_back(std::exchange(open_, std::move(next)));
-  for (; open_.begin - batches_.front().begin > most_bytes_ && batches_.size() > 1; ++first_) {
+  for (; open_.begin - batches_.front().begin > max_bytes_ && batches_.size() > 1; ++first_) {
     begins_ = batches_.front().at;
     batches_.pop_front();
   }
@@ -44,8 +44,8 @@ std::int64_t TailLog::since(reactor::Instant from) const {
 }
 
 std::int64_t TailLog::within(std::size_t bytes) const {
-  const std::int64_t least = open_.begin - static_cast<std::int64_t>(bytes);
-  const auto found = std::ranges::lower_bound(batches_, least, {}, &Batch::begin);
+  const std::int64_t min = open_.begin - static_cast<std::int64_t>(bytes);
+  const auto found = std::ranges::lower_bound(batches_, min, {}, &Batch::begin);
   return first_ + (found - batches_.begin());
 }
 

@@ -24,8 +24,8 @@ class TailLog {
     reactor::Instant at;     ///< when it was closed
   };
 
-  explicit TailLog(std::size_t most_bytes, reactor::Instant now = {})
-      : most_bytes_(static_cast<std::int64_t>(most_bytes)), begins_(now) {}
+  explicit TailLog(std::size_t max_bytes, reactor::Instant now = {})
+      : max_bytes_(static_cast<std::int64_t>(max_bytes)), begins_(now) {}
 
   /// Adds a line to the open batch. True: the batch is full, so call seal() now.
   bool add(std::string_view line);
@@ -48,7 +48,7 @@ class TailLog {
   std::int64_t within(std::size_t bytes) const;
 
  private:
-  std::int64_t most_bytes_;
+  std::int64_t max_bytes_;
   reactor::Instant begins_;
   std::deque<Batch> batches_;
   std::int64_t first_ = 0;

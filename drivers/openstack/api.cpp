@@ -13,7 +13,7 @@ namespace drivers::openstack {
 namespace {
 
 constexpr reactor::Duration kRequestTakes{60'000};
-constexpr std::size_t kLongestAnswer = 64 << 20, kMostPages = 1'000;
+constexpr std::size_t kMaxAnswerBytes = 64 << 20, kMaxPages = 1'000;
 
 struct ServiceFacts {
   Service service;
@@ -40,26 +40,26 @@ http::Request request_to(Method method, std::string url, const Json& body, http:
           .login = {},
           .trust = std::move(trust),
           .limit = kRequestTakes,
-          .longest_answer = kLongestAnswer};
+          .max_answer_bytes = kMaxAnswerBytes};
 }
 
 // Any user can make Nova print a number that the parser refuses, as a rule of a server group. So
 // long numbers are cut. A deep or wide answer would overflow the stack, or take hours to parse.
 Json parse_answer(const std::string& text) {
-  constexpr std::size_t kMostDigits = 18, kMostDepth = 32, kMostKeys = 20'000;
+  constexpr std::size_t kMaxDigits = 18, kMaxDepth = 32, kMaxKeys = 20'000;
   std::string tamed;
   std::vector<std::size_t> keys{0};  // of each open object or list
   bool quoted = false, escaped = false;
   std::size_t digits = 0;
   for (const char c : text) {
     digits = !quoted && c >= '0' && c <= '9' ? digits + 1 : 0;
-    if (digits <= kMostDigits) tamed += c;
+    if (digits <= kMaxDigits) tamed += c;
     if (c == '"' && !escaped) quoted = !quoted;
     escaped = !escaped && c == '\\';
     if (quoted) continue;
     if (c == '{' || c == '[') keys.push_back(0);
     if ((c == '}' || c == ']') && keys.size() > 1) keys.pop_back();
-    if (keys.size() > kMostDepth || (c == ':' && ++keys.back() > kMostKeys))
+    if (keys.size() > kMaxDepth || (c == ':' && ++keys.back() > kMaxKeys))
       return Json::value_t::discarded;
   }
   return actors::parse_json(tamed);
@@ -177,7 +177,7 @@ Json Api::send(Method method, Service service, const std::string& path, const Js
 
 Json Api::list(const std::string& path, const std::string& key) {
   Json out = Json::array();
-  for (std::size_t page = 0; page < kMostPages; ++page) {
+  for (std::size_t page = 0; page < kMaxPages; ++page) {
     const Json answer =
         get(Service::nova, out.empty() ? path : path + "&marker=" + text_at(out.back(), "id"));
     const Json& items = answer.at(key);

@@ -102,12 +102,12 @@ reactor::Unit disable(Api& api, const HostId& host) {
 // report shows that they work again. If Nova enables a service that does not work, Placement keeps
 // the host barred. nova-compute reports each 10 s, and Neutron's agents each 30 s.
 reactor::Unit enable(Api& api, const HostId& host) {
-  constexpr reactor::Duration kEvery{2'000}, kLongest{46'000};
+  constexpr reactor::Duration kEvery{2'000}, kMax{46'000};
   const ComputeService first = own_service(api, host);
   if (first.enabled) return {};
   const NetworkAgents first_agents = agents_on(read_agents(api), first.host);
   std::string silent;
-  for (reactor::Duration waited{}; waited < kLongest; waited += kEvery) {
+  for (reactor::Duration waited{}; waited < kMax; waited += kEvery) {
     api.wait(kEvery);
     const NetworkAgents agents = agents_on(read_agents(api), first.host);
     const ComputeService service = own_service(api, host);

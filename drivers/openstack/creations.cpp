@@ -14,8 +14,8 @@ namespace {
 constexpr seconds kRemembered = 30 * 24h;
 constexpr seconds kBootTakes = 5min;     // of a rack server, until Nova uses it
 constexpr seconds kRetryWithin = 30min;  // after "No valid host"
-constexpr std::int64_t kMostSpares = 3;  // for the usual anti-affinity group
-constexpr std::size_t kMostCreations = 100'000;
+constexpr std::int64_t kMaxSpares = 3;   // for the usual anti-affinity group
+constexpr std::size_t kMaxCreations = 100'000;
 
 Allocation mean_of(const Allocation& sum, std::int64_t count) {
   const auto share = [&](std::int64_t all) { return (all + count - 1) / count; };
@@ -31,7 +31,7 @@ void Creations::note(const actors::VmId& id, seconds created, const Allocation& 
 }
 
 void Creations::forget_old(seconds now) {
-  while (all_.size() > kMostCreations ||
+  while (all_.size() > kMaxCreations ||
          (!all_.empty() && now - all_.begin()->first.first > kRemembered))
     all_.erase(all_.begin());
 }
@@ -43,17 +43,17 @@ Headroom Creations::headroom(seconds now,
                              const std::map<std::string, Allocation>& capacities) const {
   Headroom out;
   std::deque<std::pair<seconds, Allocation>> burst;
-  Allocation sum, most;
+  Allocation sum, max;
   for (const auto& [key, one] : all_) {
     const seconds at = key.first;
     if (one.failed && one.host.empty() && now - at < kRetryWithin)
-      out.spares = std::min(out.spares + 1, kMostSpares);
+      out.spares = std::min(out.spares + 1, kMaxSpares);
     if (!capacities.contains(one.host)) continue;
     sum = sum + burst.emplace_back(at, one.size).second;
     for (; at - burst.front().first >= kBootTakes; burst.pop_front())
       sum = sum - burst.front().second;
-    if (sum.memory <= most.memory) continue;
-    most = sum;
+    if (sum.memory <= max.memory) continue;
+    max = sum;
     out.burst = std::ssize(burst);
     out.each = mean_of(sum, out.burst);
   }

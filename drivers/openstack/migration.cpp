@@ -14,7 +14,7 @@ namespace {
 constexpr reactor::Duration kPollEvery = 1s;
 // These count polls: until the record appears, until the migration runs, failures in a row, and
 // until the record changes. Nova notes the progress of a running migration every five seconds.
-constexpr int kMostUnlisted = 60, kMostQueued = 900, kMostUnanswered = 600, kMostUnchanged = 900;
+constexpr int kMaxUnlisted = 60, kMaxQueued = 900, kMaxUnanswered = 600, kMaxUnchanged = 900;
 
 struct Record {
   std::int64_t id = 0;  ///< 0: there is none
@@ -71,7 +71,7 @@ class Watch {
     for (;; api_.wait(kPollEvery)) {
       const auto all = attempt([this] { return records_of(api_, call_.vm); });
       unanswered_ = all.ok() ? 0 : unanswered_ + 1;
-      if (unanswered_ == kMostUnanswered) give_up("Nova no longer answers: " + all.error().detail);
+      if (unanswered_ == kMaxUnanswered) give_up("Nova no longer answers: " + all.error().detail);
       if (!all.ok()) continue;
       const auto own = all.value().upper_bound(before_);
       if (own == all.value().end())
@@ -84,7 +84,7 @@ class Watch {
  private:
   // Nova can mark a migration as completed, and then fail on its server.
   Unit check_server() {
-    for (int poll = 0; poll < kMostUnlisted; ++poll, api_.wait(kPollEvery)) {
+    for (int poll = 0; poll < kMaxUnlisted; ++poll, api_.wait(kPollEvery)) {
       const auto server = attempt([this] {
         return Json(api_.get(Service::nova, "/servers/" + call_.vm.text()).at("server"));
       });
@@ -98,7 +98,7 @@ class Watch {
 
   void unlisted() {
     if (listed_) throw Failure{Errc::vanished, "the server was deleted"};
-    if (++polls_ == kMostUnlisted) give_up("Nova has not begun the migration");
+    if (++polls_ == kMaxUnlisted) give_up("Nova has not begun the migration");
   }
 
   // Nova accepts force_complete before QEMU is ready, and then forgets it. So it is repeated.
@@ -108,13 +108,13 @@ class Watch {
       give_up("somebody else migrates the server to " + record.target);
     if (record.has_failed())
       give_up("Nova accepted the migration, but ended it as `" + record.status + "`");
-    if (record.is_queued() && ++polls_ >= kMostQueued) {
+    if (record.is_queued() && ++polls_ >= kMaxQueued) {
       static_cast<void>(attempt([&] { return abort(api_, call_.vm, record); }));
       give_up("Nova has kept the migration `" + record.status + "` for 15 minutes");
     }
     unchanged_ =
         std::exchange(updated_at_, record.updated_at) == record.updated_at ? unchanged_ + 1 : 0;
-    if (unchanged_ == kMostUnchanged)
+    if (unchanged_ == kMaxUnchanged)
       give_up("Nova has left the migration `" + record.status +
               "` for 15 minutes; restart nova-compute on " + call_.source.text);
     if (is_switched(call_.mode))

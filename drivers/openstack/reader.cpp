@@ -111,9 +111,9 @@ void Reader::read_layout(Api& api) {
 }
 
 void Reader::read_groups(Api& api) {
-  constexpr std::size_t kPage = 1'000, kMost = 100'000;
+  constexpr std::size_t kPage = 1'000, kMax = 100'000;
   groups_.clear();
-  for (std::size_t offset = 0; offset < kMost; offset += kPage) {
+  for (std::size_t offset = 0; offset < kMax; offset += kPage) {
     const Json page =
         api.get(Service::nova, fmt::format("/os-server-groups?all_projects=true&limit={}&offset={}",
                                            kPage, offset))

@@ -170,7 +170,7 @@ void Children::Run::pause(uv_stream_t* from) {
 void Children::Run::on_read(uv_stream_t* from, ssize_t size, const char* text) {
   if (size >= 0) {
     std::string& kept = from == stream(&out_) ? result_.out : result_.err;
-    kept.append(text, std::min(static_cast<std::size_t>(size), kMostOutput - kept.size()));
+    kept.append(text, std::min(static_cast<std::size_t>(size), kMaxOutput - kept.size()));
     if (on_lines_) pause(from);
     return pass_lines();
   }

@@ -1,7 +1,7 @@
 // Runs child processes from the loop, without a shell. Each has a deadline.
 //
 // The program is searched on PATH unless its name has a slash. Its standard input is a file in
-// memory, so nothing blocks if the program does not read it. We keep up to kMostOutput of the
+// memory, so nothing blocks if the program does not read it. We keep up to kMaxOutput of the
 // output and discard the rest, so that the program never blocks. At the deadline we kill the
 // program (SIGKILL), but not its children. If its children keep the output open, we wait for them
 // until the deadline.
@@ -17,14 +17,14 @@
 
 namespace drivers::os {
 
-inline constexpr std::size_t kMostOutput = 64UL * 1024;  ///< bytes of stdout, and of stderr
+inline constexpr std::size_t kMaxOutput = 64UL * 1024;  ///< bytes of stdout, and of stderr
 
 struct ChildResult {
   int exit_code = -1;      ///< -1: it never ran, or a signal ended it
   int signal = 0;          ///< the signal that ended it
   bool timed_out = false;  ///< killed at the deadline
   std::string failure;     ///< why it never ran
-  std::string out, err;    ///< each cut at kMostOutput
+  std::string out, err;    ///< each cut at kMaxOutput
   bool good() const { return exit_code == 0; }
 };
 

@@ -8,10 +8,10 @@
 namespace drivers::log {
 
 void write(Level level, const std::string& text) {
-  constexpr std::size_t kLongestLine = 4'000;
+  constexpr std::size_t kMaxLineBytes = 4'000;
   const auto problem = level == Level::warning ? spdlog::level::warn : spdlog::level::err;
   spdlog::log(level == Level::info ? spdlog::level::info : problem,
-              spdlog::string_view_t{actors::clean(text, kLongestLine)});
+              spdlog::string_view_t{actors::clean(text, kMaxLineBytes)});
 }
 
 void to_stderr(const std::string& name) {

@@ -17,7 +17,7 @@ using reactor::Error;
 using reactor::Result;
 using reactor::Unit;
 
-constexpr std::size_t kLongestPassword = 512;
+constexpr std::size_t kMaxPasswordBytes = 512;
 
 Error failed(const std::string& path, std::string_view tried) {
   return {Errc::refused, path + ": cannot " + std::string{tried} + ": " + std::strerror(errno)};
@@ -80,11 +80,11 @@ Result<std::string> read_small_file(const std::string& path) {
 }
 
 Result<std::string> read_password(const std::string& path) {
-  const auto file = reactor::read_secret_file(path, 077, kLongestPassword + 1);
+  const auto file = reactor::read_secret_file(path, 077, kMaxPasswordBytes + 1);
   if (!file.ok()) return bad_password_file(file.error().code, path, file.error().detail);
   const std::string line = file.value().text.substr(0, file.value().text.find_first_of("\r\n"));
   if (line.empty()) return bad_password_file(Errc::malformed, path, "its first line is empty");
-  if (line.size() > kLongestPassword)
+  if (line.size() > kMaxPasswordBytes)
     return bad_password_file(Errc::malformed, path, "its first line is over 512 bytes");
   return line;
 }

@@ -38,11 +38,11 @@ std::string to_hex(const unsigned char* bytes, std::size_t size) {
 
 // OpenSSL needs much time for a hello with long lists of signature algorithms.
 int refuse_long_lists(SSL* ssl, int* /*alert*/, void* /*argument*/) {
-  constexpr std::size_t kLongest = 256;  // bytes; usual clients send about 50
+  constexpr std::size_t kMax = 256;  // bytes; usual clients send about 50
   for (const unsigned list : std::array<unsigned, 2>{TLSEXT_TYPE_signature_algorithms,
                                                      TLSEXT_TYPE_signature_algorithms_cert}) {
     std::size_t size = 0;
-    if (SSL_client_hello_get0_ext(ssl, list, nullptr, &size) == 1 && size > kLongest)
+    if (SSL_client_hello_get0_ext(ssl, list, nullptr, &size) == 1 && size > kMax)
       return SSL_CLIENT_HELLO_ERROR;
   }
   return SSL_CLIENT_HELLO_SUCCESS;

@@ -32,10 +32,10 @@ class BmcSource final : public MeterSource {
  private:
   // With a wrong password, many attempts could lock the account that also wakes the host.
   reactor::Duration pause_after(const reactor::Error& fault) const {
-    constexpr reactor::Duration kLongest{600'000};
+    constexpr reactor::Duration kMax{600'000};
     if (fault.code == reactor::Errc::busy) return {};
-    if (fault.code == reactor::Errc::refused) return kLongest;
-    return std::clamp(pause_ * 4, first_pause_, kLongest);
+    if (fault.code == reactor::Errc::refused) return kMax;
+    return std::clamp(pause_ * 4, first_pause_, kMax);
   }
 
   reactor::Loop& loop_;

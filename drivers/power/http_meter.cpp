@@ -55,7 +55,7 @@ class HttpSource final : public MeterSource {
     request.url = meter.url;
     request.trust.pin = meter.pin;
     request.limit = limit_;
-    if (!meter.metric.empty()) request.longest_answer = 1UL << 20;  // exporters list many metrics
+    if (!meter.metric.empty()) request.max_answer_bytes = 1UL << 20;  // exporters list many metrics
     if (meter.user.empty()) return http_.ask(request);
     const auto password = read_secret(meter.password_file);
     if (!password.ok()) return password.error();

@@ -44,7 +44,7 @@ std::optional<reactor::Result<Milliwatts>> reading_in(std::string_view text,
   const auto [end, fault] = std::from_chars(word->data(), word->data() + word->size(), value);
   value *= static_cast<double>(meter.unit_mw);
   const bool whole = fault == std::errc{} && end == word->data() + word->size();
-  if (whole && std::abs(value) < actors::kMostAmount) return Milliwatts{std::llround(value)};
+  if (whole && std::abs(value) < actors::kMaxAmount) return Milliwatts{std::llround(value)};
   return reactor::Error{reactor::Errc::malformed, "expected a number of watts, but got " +
                                                       actors::in_quotes(actors::clean(*word, 60))};
 }

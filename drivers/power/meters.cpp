@@ -60,8 +60,8 @@ void Meters::configure(const DriverSettings& settings) {
   for (const auto& [source, sharing] : by_source)
     add(sharing, energy.meter_every);
   for (const auto& [host, power] : settings.wake.hosts)
-    for (const WakeMethodSettings& way : power.wake)
-      if (energy.bmc && !targets_.contains(host.text)) add_bmc(host, way, energy.meter_every);
+    for (const WakeMethodSettings& method : power.wake)
+      if (energy.bmc && !targets_.contains(host.text)) add_bmc(host, method, energy.meter_every);
   every_ = energy.meter_every;
   if (listener_ != nullptr) timer_.start({}, every_);
 }
@@ -81,15 +81,15 @@ void Meters::add(const std::vector<MeterSettings>& sharing, Duration every) {
                {http ? "http" : "command", meter.accuracy_pct, every, meter.host.empty()});
 }
 
-void Meters::add_bmc(const HostId& host, const WakeMethodSettings& way, Duration every) {
+void Meters::add_bmc(const HostId& host, const WakeMethodSettings& method, Duration every) {
   constexpr std::int64_t kAccuracyPct = 5;  // assumed: usual for the power supplies of servers
   constexpr Duration kFirstPause{30'000};
-  auto bmc = make_driver(loop_, way, {});
+  auto bmc = make_driver(loop_, method, {});
   if (!bmc->measures()) return;
   every = std::max(every, bmc->min_measure_interval());
   sources_.push_back(bmc_source(loop_, host.text, std::move(bmc), kFirstPause,
                                 std::bind_front(&Meters::take, this)));
-  add_target(host.text, {std::string{kind_of(way)}, kAccuracyPct, every, false});
+  add_target(host.text, {std::string{kind_of(method)}, kAccuracyPct, every, false});
 }
 
 // The target belongs to the source that was added last.

@@ -29,7 +29,8 @@ class Meters final : public actors::ports::Meter {
   };
 
   void add(const std::vector<MeterSettings>& sharing, reactor::Duration every);
-  void add_bmc(const actors::HostId& host, const WakeMethodSettings& way, reactor::Duration every);
+  void add_bmc(const actors::HostId& host, const WakeMethodSettings& method,
+               reactor::Duration every);
   void add_target(const std::string& name, actors::ports::MeterFacts facts);
   void ask();
   void take(const std::string& target, const reactor::Result<Milliwatts>& reading);

@@ -21,7 +21,7 @@ using reactor::Result;
 using Words = std::vector<std::string>;
 
 constexpr const char* kAllowed = "ResetType@Redfish.AllowableValues";
-constexpr std::size_t kLongestWord = 200;
+constexpr std::size_t kMaxWordBytes = 200;
 
 json parse(std::string_view body) {
   return json::parse(body, nullptr, false);
@@ -67,16 +67,16 @@ std::optional<Power> power_of(std::string_view said) {
 
 // Cisco writes the number as text. 0 W is a missing reading, because the BMC itself uses power.
 std::optional<Milliwatts> watts(const json& value) {
-  constexpr double kMostWatts = 1e6, kMwPerWatt = 1e3;
+  constexpr double kMaxWatts = 1e6, kMwPerWatt = 1e3;
   const json number = value.is_string() ? parse(text(value)) : json{};
   const json& read = value.is_string() ? number : value;
   const double count = read.is_number() ? read.get<double>() : 0;
-  if (!(count > 0 && count <= kMostWatts)) return std::nullopt;
+  if (!(count > 0 && count <= kMaxWatts)) return std::nullopt;
   return Milliwatts{std::llround(count * kMwPerWatt)};
 }
 
 std::string joined(const Words& words) {
-  return fmt::format("{}", fmt::join(words, ", ")).substr(0, kLongestWord);
+  return fmt::format("{}", fmt::join(words, ", ")).substr(0, kMaxWordBytes);
 }
 
 // iLO gives no Message, only the id of a message and its arguments. iLO 4 writes MessageID.
@@ -92,7 +92,7 @@ std::string message_of(std::string_view body) {
   const json all = parse(body);
   const json& error = field(all, "error");
   const std::string out = describe(first(field(error, "@Message.ExtendedInfo")));
-  return (out.empty() ? text(field(error, "message")) : out).substr(0, kLongestWord);
+  return (out.empty() ? text(field(error, "message")) : out).substr(0, kMaxWordBytes);
 }
 
 }  // namespace
@@ -122,7 +122,7 @@ Result<System> read_system(std::string_view body) {
   const json all = parse(body);
   if (!all.is_object()) return Error{Errc::malformed, "the answer is not a JSON object"};
   System out;
-  out.said = text(field(all, "PowerState")).substr(0, kLongestWord);
+  out.said = text(field(all, "PowerState")).substr(0, kMaxWordBytes);
   out.power = power_of(out.said);
   const json& reset = field(field(all, "Actions"), "#ComputerSystem.Reset");
   out.target = path_of(text(field(reset, "target")));

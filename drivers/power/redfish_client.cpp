@@ -17,7 +17,7 @@ using std::chrono::steady_clock;
 using Method = http::Request::Method;
 
 constexpr const char* kRoot = "/redfish/v1/";
-constexpr int kMostRedirects = 3;
+constexpr int kMaxRedirects = 3;
 
 bool is_login_refused(int status) {
   return status == 401 || status == 403;
@@ -127,7 +127,7 @@ Result<http::Answer> RedfishClient::ask(Method method, const std::string& path,
   std::string at = path;
   for (int redirects = 0;; ++redirects) {
     auto result = ask_once(method, at, body);
-    if (!result.ok() || redirects == kMostRedirects) return result;
+    if (!result.ok() || redirects == kMaxRedirects) return result;
     at = redirected(method, settings_.url, at, result.value());
     if (at.empty()) return result;
   }

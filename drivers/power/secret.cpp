@@ -38,8 +38,8 @@ Result<Place> place_of(const std::string& source) {
 
 // Accepts one line, and removes its newline.
 Result<std::string> line_of(const std::string& path, std::string text) {
-  if (text.size() > kLongestSecret)
-    return refused(path, "is longer than " + std::to_string(kLongestSecret) + " bytes");
+  if (text.size() > kMaxSecretBytes)
+    return refused(path, "is longer than " + std::to_string(kMaxSecretBytes) + " bytes");
   if (text.ends_with('\n')) text.pop_back();
   if (text.ends_with('\r')) text.pop_back();
   if (text.empty()) return refused(path, "is empty; expected one line");
@@ -50,12 +50,12 @@ Result<std::string> line_of(const std::string& path, std::string text) {
 
 std::set<std::string> secrets_of(const HostPower& host) {
   std::set<std::string> out;
-  const auto add = [&](const auto& way) {
-    if constexpr (requires { way.password_file; }) out.insert(way.password_file);
-    if constexpr (requires { way.secure_on_file; }) out.insert(way.secure_on_file);
+  const auto add = [&](const auto& method) {
+    if constexpr (requires { method.password_file; }) out.insert(method.password_file);
+    if constexpr (requires { method.secure_on_file; }) out.insert(method.secure_on_file);
   };
-  for (const WakeMethodSettings& way : host.wake)
-    std::visit(add, way);
+  for (const WakeMethodSettings& method : host.wake)
+    std::visit(add, method);
   out.erase("");
   return out;
 }
@@ -73,7 +73,7 @@ Result<std::string> read_secret(const std::string& source) {
   const auto place = place_of(source);
   if (!place.ok()) return place.error();
   const std::string& path = place.value().path;
-  const auto file = reactor::read_secret_file(path, place.value().forbidden, kLongestSecret + 3);
+  const auto file = reactor::read_secret_file(path, place.value().forbidden, kMaxSecretBytes + 3);
   if (!file.ok()) return refused(path, file.error().detail);
   if (const uid_t owner = file.value().owner; owner != 0 && owner != geteuid())
     return refused(path, "belongs to user " + std::to_string(owner) +

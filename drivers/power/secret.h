@@ -12,7 +12,7 @@
 
 namespace drivers::power {
 
-inline constexpr std::size_t kLongestSecret = 1024;  ///< bytes
+inline constexpr std::size_t kMaxSecretBytes = 1024;  ///< bytes
 
 /// `source`: an absolute path, or a name without a slash in $CREDENTIALS_DIRECTORY
 /// (systemd.exec(5)). The file must have one line, mode 0600 or stricter, and belong to root or to

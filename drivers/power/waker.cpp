@@ -29,15 +29,15 @@ void Waker::configure(PoolDrivers&& ways, std::int64_t operations) {
   serve_.start({});
 }
 
-Waker::Slot* Waker::add(std::unique_ptr<PowerDriver> way) {
-  return &slots_.emplace_back(Slot{.way = std::move(way)});
+Waker::Slot* Waker::add(std::unique_ptr<PowerDriver> driver) {
+  return &slots_.emplace_back(Slot{.driver = std::move(driver)});
 }
 
 void Waker::add(const HostId& host, HostDrivers ways) {
   Host& added = hosts_[host];
-  for (auto& way : ways.wake)
-    added.wake.push_back(add(std::move(way)));
-  const auto reads = [](const Slot* slot) { return slot->way->reads(); };
+  for (auto& driver : ways.wake)
+    added.wake.push_back(add(std::move(driver)));
+  const auto reads = [](const Slot* slot) { return slot->driver->reads(); };
   const auto first = std::ranges::find_if(added.wake, reads);
   if (ways.reader != nullptr)
     added.reader = add(std::move(ways.reader));
@@ -45,13 +45,13 @@ void Waker::add(const HostId& host, HostDrivers ways) {
     added.reader = *first;
 }
 
-void Waker::wake(const HostId& host, int way, Done<Unit> done) {
+void Waker::wake(const HostId& host, int driver, Done<Unit> done) {
   const auto found = hosts_.find(host);
   if (found == hosts_.end() || found->second.wake.empty())
     return fail(std::move(done), Errc::refused,
                 "host " + host.text + " has no `wake:` in conf.yaml; give it one");
   const auto& ways = found->second.wake;
-  const auto place = std::min(static_cast<std::size_t>(std::max(way, 0)), ways.size() - 1);
+  const auto place = std::min(static_cast<std::size_t>(std::max(driver, 0)), ways.size() - 1);
   enqueue(wakes_, *ways[place], std::move(done), &PowerDriver::wake);
 }
 
@@ -79,15 +79,15 @@ void Waker::fail(Done<T> done, Errc code, std::string detail) {
 
 template <class T>
 void Waker::enqueue(Queue& queue, Slot& slot, Done<T> done, void (PowerDriver::*call)(Done<T>)) {
-  if (wakes_.size() + reads_.size() >= kMostWaiting)
+  if (wakes_.size() + reads_.size() >= kMaxWaiting)
     return fail(std::move(done), Errc::unreachable,
-                std::to_string(kMostWaiting) + " operations wait already; this one was not begun");
+                std::to_string(kMaxWaiting) + " operations wait already; this one was not begun");
   const auto finish = [this, &slot, done = std::move(done)](Result<T> result) {
     ended(slot);
     done(std::move(result));
   };
   ++slot.calls;
-  queue.push_back({&slot, [call, finish](PowerDriver& way) { (way.*call)(finish); }});
+  queue.push_back({&slot, [call, finish](PowerDriver& driver) { (driver.*call)(finish); }});
   serve_.start({});
 }
 
@@ -113,7 +113,7 @@ void Waker::serve(Queue& queue) {
     if (job->slot->busy) continue;
     job->slot->busy = true;
     ++in_flight_;
-    job->start(*job->slot->way);
+    job->start(*job->slot->driver);
     queue.erase(job);
   }
 }

@@ -15,7 +15,7 @@
 
 namespace drivers::power {
 
-inline constexpr std::size_t kMostWaiting = 20'000;  ///< a wake and a read for 10 000 hosts
+inline constexpr std::size_t kMaxWaiting = 20'000;  ///< a wake and a read for 10 000 hosts
 
 struct HostDrivers {
   std::vector<std::unique_ptr<PowerDriver>> wake;  ///< tried in this order
@@ -31,13 +31,13 @@ class Waker final : public actors::ports::HostWake {
   /// New settings for the next calls. Calls that run or wait keep the old ones.
   void configure(PoolDrivers&& ways, std::int64_t operations);
 
-  /// See ports::HostWake. Also fails with `unreachable` if kMostWaiting operations already wait.
-  void wake(const actors::HostId& host, int way, Done<reactor::Unit> done) override;
+  /// See ports::HostWake. Also fails with `unreachable` if kMaxWaiting operations already wait.
+  void wake(const actors::HostId& host, int driver, Done<reactor::Unit> done) override;
   void read(const actors::HostId& host, Done<Power> done) override;
 
  private:
   struct Slot {
-    std::unique_ptr<PowerDriver> way;
+    std::unique_ptr<PowerDriver> driver;
     bool busy = false;
     std::size_t calls = 0;               ///< running or waiting
     bool retired = false;                ///< deleted after its last call
@@ -53,7 +53,7 @@ class Waker final : public actors::ports::HostWake {
   };
   using Queue = std::list<Job>;
 
-  Slot* add(std::unique_ptr<PowerDriver> way);
+  Slot* add(std::unique_ptr<PowerDriver> driver);
   void add(const actors::HostId& host, HostDrivers ways);
   template <class T>
   void enqueue(Queue& queue, Slot& slot, Done<T> done, void (PowerDriver::*call)(Done<T>));

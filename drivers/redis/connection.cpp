@@ -26,10 +26,10 @@ constexpr Duration kLookEvery{100};    ///< how often the watchdog checks
 constexpr Duration kPingAfter{1'000};  ///< silence after which a PING is sent
 constexpr Duration kStalled{1'000};    ///< a check this late means that our loop was blocked
 constexpr Duration kOnceLimit{5'000};  ///< how long a BlockingClient waits
-constexpr Duration kFirstPause{100}, kLongestPause{2'000};
-constexpr Duration kLongestPauseOfFew{500};  ///< only controllers look for a master
+constexpr Duration kFirstPause{100}, kMaxPause{2'000};
+constexpr Duration kMaxPauseOfFew{500};  ///< only controllers look for a master
 constexpr int kSaidAt = 3;
-constexpr std::size_t kMostOut = 65'536;
+constexpr std::size_t kMaxOut = 65'536;
 
 Result<const redisReply*> checked(const redisReply* reply) {
   if (reply->type != REDIS_REPLY_ERROR) return reply;
@@ -67,7 +67,7 @@ Connection::Connection(reactor::Loop& loop, Endpoint endpoint, ConnectionEvents 
       endpoint_(std::move(endpoint)),
       events_(std::move(events)),
       voice_(voice),
-      backoff_(kFirstPause, endpoint_.probe_key.empty() ? kLongestPause : kLongestPauseOfFew, seed),
+      backoff_(kFirstPause, endpoint_.probe_key.empty() ? kMaxPause : kMaxPauseOfFew, seed),
       resolver_(loop),
       retry_(loop, [this] { attempt(); }),
       settle_(loop, [this] { settle(); }),
@@ -201,7 +201,7 @@ void Connection::command(const Words& words, ReplyDone done, Duration may_block)
 }
 
 void Connection::raw_command(const Words& words, RawDone done, Duration may_block) {
-  if (up() && out_.size() < kMostOut) return send(words, std::move(done), may_block);
+  if (up() && out_.size() < kMaxOut) return send(words, std::move(done), may_block);
   const std::string why = up() ? "65536 commands are out already" : why_;
   failed_.push_back({std::move(done),
                      {Errc::unreachable, "Redis " + to_string(endpoint_) + ": " + words.front() +

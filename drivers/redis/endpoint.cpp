@@ -16,8 +16,8 @@ using reactor::Errc;
 using reactor::Error;
 using reactor::Result;
 
-constexpr std::size_t kLongestUnixPath = sizeof(sockaddr_un::sun_path) - 1;
-constexpr std::size_t kLongestHost = 253;
+constexpr std::size_t kMaxUnixPathBytes = sizeof(sockaddr_un::sun_path) - 1;
+constexpr std::size_t kMaxHostBytes = 253;
 
 struct Scheme {
   std::string_view text;
@@ -41,7 +41,7 @@ Error not_an_address(std::string_view url, std::string_view why) {
 // libuv would cut a path that is too long, without an error.
 Result<Endpoint> parse_unix(std::string_view url, std::string_view path) {
   if (path.empty() || path.front() != '/') return not_an_address(url, "the path is not absolute");
-  if (path.size() > kLongestUnixPath) return not_an_address(url, "the path is over 107 bytes");
+  if (path.size() > kMaxUnixPathBytes) return not_an_address(url, "the path is over 107 bytes");
   Endpoint endpoint;
   endpoint.unix_path = path;
   return endpoint;
@@ -58,7 +58,7 @@ Result<HostPort> parse_server(std::string_view url, std::string_view text) {
   if (colon == text.npos || !port)
     return not_an_address(url, "no port of 1..65535 after the last colon");
   const std::string host{without_brackets(text.substr(0, colon))};
-  if (host.empty() || host.size() > kLongestHost || host.find_first_of("/ []@") != host.npos)
+  if (host.empty() || host.size() > kMaxHostBytes || host.find_first_of("/ []@") != host.npos)
     return not_an_address(url, "no host before the port");
   return HostPort{host, static_cast<int>(*port)};
 }

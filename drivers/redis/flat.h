@@ -21,12 +21,12 @@
 
 namespace drivers::redis {
 
-inline constexpr std::size_t kMostFields = 100;
+inline constexpr std::size_t kMaxFields = 100;
 /// Most bytes of one field.
 template <class T>
-inline constexpr std::size_t kLongest = 4'096;
+inline constexpr std::size_t kMax = 4'096;
 template <class T>
-inline constexpr std::size_t kLongest<std::vector<T>> = 4 << 20;
+inline constexpr std::size_t kMax<std::vector<T>> = 4 << 20;
 
 class FlatWriter {
  public:
@@ -65,7 +65,7 @@ class FlatReader {
  public:
   /// `in`: an array of field, text, field, text...
   explicit FlatReader(const Value& in) : in_(in.items) {
-    if (in_.size() % 2 != 0 || in_.size() > 2 * kMostFields)
+    if (in_.size() % 2 != 0 || in_.size() > 2 * kMaxFields)
       fault("number of fields and texts", std::to_string(in_.size()));
   }
 
@@ -74,7 +74,7 @@ class FlatReader {
     const std::string* text = fault_.empty() ? find(key) : nullptr;
     if (text == nullptr) {
       if (!actors::fields_detail::kOptional<T>) fault(key, "missing");
-    } else if (text->size() > kLongest<T>) {
+    } else if (text->size() > kMax<T>) {
       fault(key, "too long: " + std::to_string(text->size()) + " bytes");
     } else if (!read(*text, value)) {
       fault(key, "not understood: " + actors::in_quotes(text->substr(0, 100)));

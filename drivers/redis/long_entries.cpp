@@ -10,7 +10,7 @@ namespace drivers::redis {
 
 namespace {
 
-constexpr std::size_t kLongestPlainState = 1 << 20, kLongestState = 2UL << 30;
+constexpr std::size_t kMaxPlainStateBytes = 1 << 20, kMaxStateBytes = 2UL << 30;
 constexpr int kGzipFormat = MAX_WBITS + 16, kMemoryLevel = 8;
 
 /// Passes `in` through `step`, which calls deflate() or inflate(). False: zlib failed.
@@ -19,7 +19,7 @@ bool run_zlib(z_stream& stream, std::string_view in, std::string& out, const aut
   stream.avail_in = static_cast<uInt>(in.size());
   std::array<char, 1 << 16> part{};
   int status = Z_OK;
-  while (status == Z_OK && out.size() < kLongestState) {
+  while (status == Z_OK && out.size() < kMaxStateBytes) {
     stream.next_out = reinterpret_cast<Bytef*>(part.data());
     stream.avail_out = static_cast<uInt>(part.size());
     status = step();
@@ -44,7 +44,7 @@ Fields fit_entry(const Fields& entry, std::size_t longest) {
   Fields out;
   std::size_t length = 0;
   for (const auto& [name, text] : entry) {
-    const bool is_long = name == "state" && text.size() > kLongestPlainState;
+    const bool is_long = name == "state" && text.size() > kMaxPlainStateBytes;
     out.emplace_back(name, is_long ? gzipped(text) : std::string{text});
     length += name.size() + out.back().second.size();
   }

@@ -16,7 +16,7 @@ namespace fs = std::filesystem;
 /// The shared files begin with one of these paths.
 constexpr std::array<std::string_view, 5> kShared{"hosts/", "secrets/agent-", "pki/revoked.json",
                                                   "definitions/", "energy/dry-run.json"};
-constexpr std::size_t kFilesAtOnce = 100, kLongestFile = 4 << 20;
+constexpr std::size_t kFilesAtOnce = 100, kMaxFileBytes = 4 << 20;
 
 // KEYS: version, digests.
 constexpr const char* kReadDigests =
@@ -94,7 +94,7 @@ void Mirror::scan(const std::string& name, Folder& folder) {
     if (!is_shared(path)) continue;
     const auto changed = folder.files[path] = file->last_write_time(error);
     if (const auto known = gone.extract(path); known && known.mapped() == changed) continue;
-    if (const auto text = reactor::read_file(file->path(), kLongestFile); text.ok())
+    if (const auto text = reactor::read_file(file->path(), kMaxFileBytes); text.ok())
       here_[path] = pki::digest_of(text.value());
   }
   for (const auto& [path, changed] : gone)
@@ -144,7 +144,7 @@ void Mirror::write_some() {
   words.insert(words.end(), keys_.begin(), keys_.end());
   words.insert(words.end(), {lease_value_, *version_, next});
   for (const std::string& path : paths) {
-    const auto text = reactor::read_file(state_dir_ + "/" + path, kLongestFile);
+    const auto text = reactor::read_file(state_dir_ + "/" + path, kMaxFileBytes);
     for (Digests* side : {&here_, &there_})
       text.ok() ? void((*side)[path] = pki::digest_of(text.value())) : void(side->erase(path));
     words.insert(words.end(), {path, text.ok() ? here_[path] : "", text.ok() ? text.value() : ""});

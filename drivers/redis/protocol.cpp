@@ -17,7 +17,7 @@ using reactor::Error;
 using reactor::Result;
 
 constexpr std::string_view kLineEnd = "\r\n";
-constexpr std::size_t kLongestLengthLine = 16;
+constexpr std::size_t kMaxLengthLineBytes = 16;
 
 /// The words of a command. "_" stands for any word.
 using Form = std::initializer_list<std::string_view>;
@@ -88,15 +88,15 @@ Result<Words> CommandReader::next() {
 // bytes are missing.
 Result<bool> CommandReader::read_part() {
   const std::string_view rest = std::string_view{bytes_}.substr(at_);
-  const std::size_t line = rest.substr(0, kLongestLengthLine).find(kLineEnd);
-  if (line == rest.npos && rest.size() < kLongestLengthLine) return false;
+  const std::size_t line = rest.substr(0, kMaxLengthLineBytes).find(kLineEnd);
+  if (line == rest.npos && rest.size() < kMaxLengthLineBytes) return false;
   const bool first = count_ == 0;
   if (line == rest.npos || rest[0] != (first ? '*' : '$')) return not_a_command();
   const auto amount = parse_amount(rest.substr(1, line - 1));
   if (!amount) return not_a_command();
   const auto number = static_cast<std::size_t>(*amount);
   const std::size_t size = size_ + (first ? number * kEachWord : number);
-  if (size > kLongestCommand)
+  if (size > kMaxCommandBytes)
     return Error{Errc::malformed, "sent a command of over 2 MiB or about 10 000 fields"};
   const std::size_t word = line + kLineEnd.size();
   const std::size_t end = first ? word : word + number + kLineEnd.size();

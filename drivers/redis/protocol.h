@@ -14,7 +14,7 @@ namespace drivers::redis {
 
 /// The limit for one command or entry of a host. Each word counts kEachWord bytes more than its
 /// length, because it needs them in memory. A sample of 4 096 VMs then counts as 1.3 MB.
-inline constexpr std::size_t kLongestCommand = 2 << 20, kEachWord = 100;
+inline constexpr std::size_t kMaxCommandBytes = 2 << 20, kEachWord = 100;
 
 std::string in_protocol(const Words& command);
 /// An error has the code `refused`, and the text of Redis.
@@ -31,7 +31,7 @@ class CommandReader {
   void feed(std::string_view bytes);
 
   /// Returns the next command, or no words if it is not complete yet. Errors: malformed (not the
-  /// protocol, or over kLongestCommand). Do not use the reader after an error.
+  /// protocol, or over kMaxCommandBytes). Do not use the reader after an error.
   reactor::Result<Words> next();
 
  private:
@@ -42,7 +42,7 @@ class CommandReader {
   // The current command:
   Words words_;
   std::size_t count_ = 0;  ///< number of its words; 0: not known yet
-  std::size_t size_ = 0;   ///< its size so far, counted as for kLongestCommand
+  std::size_t size_ = 0;   ///< its size so far, counted as for kMaxCommandBytes
 };
 
 /// Splits the bytes of a server into replies, with hiredis.

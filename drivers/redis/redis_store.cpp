@@ -81,9 +81,9 @@ Words row_command(const std::string& verb, const Keys& keys, Table table, const 
   return {verb, key_of(keys, table, row)};
 }
 
-Commands add_entry(const std::string& key, std::int64_t most, const Fields& fields) {
+Commands add_entry(const std::string& key, std::int64_t max, const Fields& fields) {
   Commands out;
-  out.push_back(with_fields({"XADD", key, "MAXLEN", std::to_string(most), "*"}, fields));
+  out.push_back(with_fields({"XADD", key, "MAXLEN", std::to_string(max), "*"}, fields));
   return out;
 }
 

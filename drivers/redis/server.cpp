@@ -34,7 +34,7 @@ constexpr Duration kStep{100};
 constexpr Duration kStartLimit{60'000};  ///< long, because Redis first reads its append-only file
 constexpr Duration kAdoptLimit{10'000};  ///< for the answer of a server that already runs
 constexpr Duration kTermLimit{10'000};   ///< then SIGKILL
-constexpr Duration kFirstRestart{100}, kLongestRestart{10'000};
+constexpr Duration kFirstRestart{100}, kMaxRestart{10'000};
 constexpr const char* kFolder = "/redis";  // in the state folder
 constexpr Duration kTryAgain{500};
 constexpr Duration kSetUpAgain{10'000};
@@ -144,7 +144,7 @@ Server::Server(reactor::Loop& loop, ServerSettings settings)
       endpoint_(endpoint_of_own(settings_.state_dir, settings_.user)),
       process_(loop, [this](const std::string& how) { ended(how); }),
       step_(loop, [this] { step(); }),
-      backoff_(kFirstRestart, kLongestRestart, std::random_device{}()) {}
+      backoff_(kFirstRestart, kMaxRestart, std::random_device{}()) {}
 
 Server::~Server() = default;
 
@@ -279,14 +279,14 @@ void Server::set_up() {
 void Server::configure(Done<Unit> done) {
   admin_->command(
       {"ACL", "SETUSER", settings_.user, "resetkeys", "~" + Keys{settings_.pool}.prefix() + "*"});
-  admin_->command({"CONFIG", "SET", "maxmemory", std::to_string(settings_.most_bytes)},
+  admin_->command({"CONFIG", "SET", "maxmemory", std::to_string(settings_.max_bytes)},
                   [done = std::move(done)](const Result<Value>& reply) {
                     reply.ok() ? done(Unit{}) : done(reply.error());
                   });
 }
 
-void Server::limit_memory(std::int64_t most_bytes) {
-  if (std::exchange(settings_.most_bytes, most_bytes) == most_bytes) return;
+void Server::limit_memory(std::int64_t max_bytes) {
+  if (std::exchange(settings_.max_bytes, max_bytes) == max_bytes) return;
   set_up_pid_ = 0;
   if (admin_) set_up();
 }

@@ -34,7 +34,7 @@ struct ServerSettings {
   std::string pool;
   std::string user = "nemuri-controller";
   std::string program = server_program();
-  std::int64_t most_bytes = 2LL << 30;  ///< see memory_limit()
+  std::int64_t max_bytes = 2LL << 30;  ///< see memory_limit()
 };
 
 /// The proxy and the trimmer keep Redis below this limit. If they fail, Redis refuses the writes of
@@ -59,7 +59,7 @@ class Server {
   /// Errors: refused, with the reason. Then the server does not run.
   void start(actors::ports::Done<Endpoint> done);
 
-  void limit_memory(std::int64_t most_bytes);
+  void limit_memory(std::int64_t max_bytes);
 
   /// Ends the server with SIGTERM, and with SIGKILL after 10 s. `done` runs once.
   void stop(std::function<void()> done);

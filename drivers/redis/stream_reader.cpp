@@ -22,7 +22,7 @@ using reactor::Error;
 using reactor::Result;
 
 constexpr Duration kReadAgain{1'000};
-constexpr Duration kLongestDelay{200};  ///< of other hosts' entries, while one host has more
+constexpr Duration kMaxDelay{200};  ///< of other hosts' entries, while one host has more
 constexpr Duration kComplainEvery{60'000};
 
 // Reading 1 000 hosts without new entries costs Redis about 1.5 ms.
@@ -59,7 +59,7 @@ bool is_flood(const redisReply& words) {
   std::size_t bytes = 0;
   for (std::size_t i = 0; i < words.elements; ++i)
     bytes += kEachWord + words.element[i]->len;
-  return bytes > kLongestCommand;
+  return bytes > kMaxCommandBytes;
 }
 
 }  // namespace
@@ -161,7 +161,7 @@ void StreamReader::read() {
   }
   if (reads_in_a_row_ == 0) first_read_ = loop_.now();
   const bool enough = reads_in_a_row_++ == most_reads_in_a_row(sources_.size() / 2) ||
-                      loop_.now() - first_read_ > kLongestDelay;
+                      loop_.now() - first_read_ > kMaxDelay;
   if (ids.empty() || enough) return pass_on();
   words.insert(words.end(), ids.begin(), ids.end());
   connection_.raw_command(words, [this, turn = turn_](const Result<const redisReply*>& reply) {

@@ -12,7 +12,7 @@ namespace drivers::redis {
 
 namespace {
 
-constexpr std::size_t kLongestWord = 253;
+constexpr std::size_t kMaxWordBytes = 253;
 
 bool is_digit(char c) {
   return c >= '0' && c <= '9';
@@ -29,12 +29,12 @@ bool is_control(char c) {
 }  // namespace
 
 std::optional<std::int64_t> parse_amount(std::string_view text) {
-  return actors::to_number(text, 0, actors::kMostAmount);
+  return actors::to_number(text, 0, actors::kMaxAmount);
 }
 
 bool is_word(std::string_view text) {
   const auto fine = [](char c) { return c > ' ' && c < 0x7f; };
-  return !text.empty() && text.size() <= kLongestWord &&
+  return !text.empty() && text.size() <= kMaxWordBytes &&
          std::all_of(text.begin(), text.end(), fine);
 }
 

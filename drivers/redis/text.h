@@ -7,7 +7,7 @@
 
 namespace drivers::redis {
 
-/// Parses decimal digits, 0 to kMostAmount (actors/base/units.h). None: any other text.
+/// Parses decimal digits, 0 to kMaxAmount (actors/base/units.h). None: any other text.
 std::optional<std::int64_t> parse_amount(std::string_view text);
 
 /// A name without spaces: 1 to 253 printable ASCII characters.

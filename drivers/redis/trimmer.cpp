@@ -13,11 +13,11 @@ using actors::HostId;
 using reactor::Duration;
 using reactor::Result;
 
-constexpr Duration kBetweenSteps{660};      ///< at most; the average is 500 ms
-constexpr std::size_t kSteps = 10;          ///< steps to check all hosts of a small pool
-constexpr std::size_t kMostAtOnce = 25;     ///< hosts per step; they take Redis a few ms
-constexpr std::int64_t kMostNew = 8 << 20;  ///< bytes that a host may add between two checks
-constexpr Duration kJournalEach{60'000};    ///< measuring 1 GiB keeps Redis busy for some 10 ms
+constexpr Duration kBetweenSteps{660};     ///< at most; the average is 500 ms
+constexpr std::size_t kSteps = 10;         ///< steps to check all hosts of a small pool
+constexpr std::size_t kMaxAtOnce = 25;     ///< hosts per step; they take Redis a few ms
+constexpr std::int64_t kMaxNew = 8 << 20;  ///< bytes that a host may add between two checks
+constexpr Duration kJournalEach{60'000};   ///< measuring 1 GiB keeps Redis busy for some 10 ms
 constexpr std::int64_t kAny = 1'000'000'000'000'000;
 
 // KEYS: for each host, its two streams and its hash. ARGV: time to keep in ms, bytes to keep of
@@ -43,14 +43,14 @@ local function trim(key)
 end
 local out = {}
 for i = 1, #KEYS / 3 do
-  local stats, replies, hello = KEYS[3 * i - 2], KEYS[3 * i - 1], KEYS[3 * i]
-  local all = size(stats) + size(replies) + size(hello)
+  local stats, replies, info = KEYS[3 * i - 2], KEYS[3 * i - 1], KEYS[3 * i]
+  local all = size(stats) + size(replies) + size(info)
   local flood = all > tonumber(ARGV[2 + i]) and string.format('%d MiB at once', all / 1048576)
-    or size(hello) > 8388608 and 'more than 8 MiB in its hash'
-    or redis.call('HLEN', hello) > 100 and 'more than 100 fields in its hash'
+    or size(info) > 8388608 and 'more than 8 MiB in its hash'
+    or redis.call('HLEN', info) > 100 and 'more than 100 fields in its hash'
   local why = flood or trim(stats) or trim(replies)
   if why then redis.call('UNLINK', stats, replies) end
-  if flood then redis.call('UNLINK', hello) end
+  if flood then redis.call('UNLINK', info) end
   out[i] = {why and 0 or all, why or ''}
 end
 return out)";
@@ -112,7 +112,7 @@ void Trimmer::trim_journal() {
 void Trimmer::step() {
   step_.start(pauses_.pause());
   if (next_ >= hosts_.size()) next_ = 0;
-  const std::size_t count = std::min(hosts_.size() / kSteps + 1, kMostAtOnce);
+  const std::size_t count = std::min(hosts_.size() / kSteps + 1, kMaxAtOnce);
   const auto first = hosts_.begin() + static_cast<std::ptrdiff_t>(next_);
   next_ = std::min(next_ + count, hosts_.size());
   trim({first, hosts_.begin() + static_cast<std::ptrdiff_t>(next_)});
@@ -125,7 +125,7 @@ void Trimmer::trim(std::vector<HostId> hosts) {
   for (const HostId& host : hosts) {
     keys.insert(keys.end(), {keys_.stats(host), keys_.replies(host), keys_.host(host)});
     const auto before = sizes_.find(host);
-    words.push_back(std::to_string(before == sizes_.end() ? kAny : before->second + kMostNew));
+    words.push_back(std::to_string(before == sizes_.end() ? kAny : before->second + kMaxNew));
   }
   const auto done = [this, hosts = std::move(hosts)](const Result<Value>& reply) {
     if (reply.ok()) return trimmed(hosts, reply.value().items);

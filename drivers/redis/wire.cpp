@@ -9,21 +9,21 @@
 namespace drivers::redis {
 
 template <>
-inline constexpr std::size_t kLongest<std::optional<actors::ports::Probe>> =
-    2 * actors::ports::kLongestProbe;
+inline constexpr std::size_t kMax<std::optional<actors::ports::Probe>> =
+    2 * actors::ports::kMaxProbeBytes;
 template <>
-inline constexpr std::size_t kLongest<std::optional<actors::ports::ProbeResult>> =
-    8 * actors::ports::kLongestProbe;
+inline constexpr std::size_t kMax<std::optional<actors::ports::ProbeResult>> =
+    8 * actors::ports::kMaxProbeBytes;
 
 namespace {
 
 using namespace actors::ports;
-using actors::kMostAmount;
+using actors::kMaxAmount;
 using reactor::Errc;
 using reactor::Error;
 using reactor::Result;
 
-constexpr const char* kLongestInfo = "8388608";  // bytes of memory in Redis
+constexpr const char* kMaxInfoBytes = "8388608";  // bytes of memory in Redis
 
 // KEYS: a host's hash. ARGV: its largest allowed size. Returns 0 if the hash is larger.
 constexpr const char* kReadInfo = R"(
@@ -36,35 +36,35 @@ Error malformed(std::string_view what, std::string_view where) {
 }
 
 bool amount_ok(std::int64_t count) {
-  return count >= 0 && count <= kMostAmount;
+  return count >= 0 && count <= kMaxAmount;
 }
 
 // Checks what the generic reader (flat.h) cannot check.
 std::string fault_of(const InventoryVm& vm) {
   const std::string where = "vms: " + vm.vm.text() + ": ";
   if (vm.name.empty() || !is_text(vm.name)) return where + "name: empty or not printable";
-  if (vm.vcpus < 1 || vm.vcpus > kMostVcpus) return where + "vcpus: " + std::to_string(vm.vcpus);
+  if (vm.vcpus < 1 || vm.vcpus > kMaxVcpus) return where + "vcpus: " + std::to_string(vm.vcpus);
   if (!amount_ok(vm.max_memory.count)) return where + "max_memory_kib: out of range";
   if (vm.unmovable && !is_text(*vm.unmovable)) return where + "unmovable: not printable";
   if (vm.attachments && std::max(vm.attachments->blockers.size(), vm.attachments->backends.size()) >
-                            Attachments::kMost)
+                            Attachments::kMax)
     return where + "attachments: too many";
   return {};
 }
 
 bool good(const HostFacts& facts) {
-  constexpr std::int64_t kMostPort = 65'535;
+  constexpr std::int64_t kMaxPort = 65'535;
   return facts.version >= 1 && is_text(facts.qemu_user) &&
          std::ranges::all_of(facts.duties, is_text) && facts.first_port >= 1 &&
-         facts.last_port >= facts.first_port && facts.last_port <= kMostPort;
+         facts.last_port >= facts.first_port && facts.last_port <= kMaxPort;
 }
 
 std::string fault_of(const HostInfo& info) {
-  if (info.vms.size() > kMostVms) return "vms: " + std::to_string(info.vms.size()) + " VMs";
-  if (info.autostart && info.autostart->size() > kMostVms) return "autostart: too many VMs";
-  if (info.capacity.count < 1 || info.capacity.count > kMostMcores)
+  if (info.vms.size() > kMaxVms) return "vms: " + std::to_string(info.vms.size()) + " VMs";
+  if (info.autostart && info.autostart->size() > kMaxVms) return "autostart: too many VMs";
+  if (info.capacity.count < 1 || info.capacity.count > kMaxMcores)
     return "capacity_mcores: " + std::to_string(info.capacity.count);
-  if (info.cores && (*info.cores < 1 || *info.cores > kMostVcpus))
+  if (info.cores && (*info.cores < 1 || *info.cores > kMaxVcpus))
     return "cores: " + std::to_string(*info.cores);
   if (!is_address(info.address)) return "address: neither an IP address nor a host name";
   if (!info.migration_address.empty() && !is_address(info.migration_address))
@@ -118,7 +118,7 @@ Fields encode_info(const HostInfo& info) {
 }
 
 std::vector<std::string> ask_for_info(const std::string& key) {
-  return {"EVAL", kReadInfo, "1", key, kLongestInfo};
+  return {"EVAL", kReadInfo, "1", key, kMaxInfoBytes};
 }
 
 Result<HostInfo> decode_info(const Value& fields) {

@@ -12,14 +12,14 @@
 
 namespace drivers::redis {
 
-inline constexpr std::size_t kMostVms = 4'096;  ///< most VMs on one host
+inline constexpr std::size_t kMaxVms = 4'096;  ///< most VMs on one host
 
 inline constexpr std::int64_t kCommandsKept = 16;  ///< length of a stream `commands:H`
 
 /// These limits ensure that CPU multiplied by time never overflows, whatever a host reports.
-inline constexpr std::int64_t kMostMcores = 1'000'000'000;
-inline constexpr std::int64_t kMostVcpus = 65'536;  ///< most vCPUs of a VM or a host
-inline constexpr std::int64_t kLongestDtMs = 3'600'000;
+inline constexpr std::int64_t kMaxMcores = 1'000'000'000;
+inline constexpr std::int64_t kMaxVcpus = 65'536;  ///< most vCPUs of a VM or a host
+inline constexpr std::int64_t kMaxDtMs = 3'600'000;
 
 /// An entry of `stats`, version 1, has these fields in this order: `v 1 host H boot B seq N inv REV
 /// t_ms T wall_ms W dt_ms D cpu_mcores .. mem_kib .. rx .. tx .. rd .. wr ..`. Then it has one

@@ -14,7 +14,7 @@ namespace drivers::redis {
 namespace {
 
 using namespace actors::ports;
-using actors::kMostAmount;
+using actors::kMaxAmount;
 using actors::Mcores;
 using actors::VmId;
 using reactor::Duration;
@@ -44,7 +44,7 @@ struct ReplyFields {
 
 /// The upper limits of the numbers in a VM's field: CPU, vCPUs, memory, and four I/O rates.
 constexpr std::array<std::int64_t, kVmNumbers> kVmMost{
-    kMostMcores, kMostVcpus, kMostAmount, kMostAmount, kMostAmount, kMostAmount, kMostAmount};
+    kMaxMcores, kMaxVcpus, kMaxAmount, kMaxAmount, kMaxAmount, kMaxAmount, kMaxAmount};
 
 // Reads the numbers, each with the space after it, and removes them from the start of `text`.
 bool read_numbers(std::string_view& text, std::array<std::int64_t, kVmNumbers>& numbers) {
@@ -66,7 +66,7 @@ bool read_wait(std::string_view text, Mcores& wait) {
   if (text.empty()) return true;
   const std::string_view number = text.substr(1, text.find(' ', 1) - 1);
   const auto amount = parse_amount(number);
-  if (!amount || *amount > kMostMcores) return false;
+  if (!amount || *amount > kMaxMcores) return false;
   wait = {*amount};
   return true;
 }
@@ -100,7 +100,7 @@ class StatsDecoder {
   bool shape() {
     if (list_.size() % 2 != 0 || list_.size() < 2 * kHeader)
       return fail("number of fields and texts", std::to_string(list_.size()));
-    if (list_.size() > 2 * (kHeader + kMostVms))
+    if (list_.size() > 2 * (kHeader + kMaxVms))
       return fail("number of VMs", std::to_string(list_.size() / 2 - kHeader));
     return true;
   }
@@ -113,8 +113,8 @@ class StatsDecoder {
     if (version != kVersion) return fail("unknown version", version);
     const bool read = text("host", host) && text("boot", boot) && number("seq", sample_.seq, 1) &&
                       number("inv", sample_.revision) && number("t_ms", t) &&
-                      number("wall_ms", wall) && number("dt_ms", dt, 1, kLongestDtMs) &&
-                      number("cpu_mcores", use.cpu.count, 0, kMostMcores) &&
+                      number("wall_ms", wall) && number("dt_ms", dt, 1, kMaxDtMs) &&
+                      number("cpu_mcores", use.cpu.count, 0, kMaxMcores) &&
                       number("mem_kib", use.memory.count) && number("rx", use.io.net_in) &&
                       number("tx", use.io.net_out) && number("rd", use.io.disk_read) &&
                       number("wr", use.io.disk_write);
@@ -136,12 +136,12 @@ class StatsDecoder {
     return true;
   }
 
-  bool number(std::string_view name, std::int64_t& into, std::int64_t least = 0,
-              std::int64_t most = kMostAmount) {
+  bool number(std::string_view name, std::int64_t& into, std::int64_t min = 0,
+              std::int64_t max = kMaxAmount) {
     std::string_view digits;
     if (!text(name, digits)) return false;
     const auto amount = parse_amount(digits);
-    if (!amount || *amount < least || *amount > most) return fail(name, digits);
+    if (!amount || *amount < min || *amount > max) return fail(name, digits);
     into = *amount;
     return true;
   }

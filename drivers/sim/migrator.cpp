@@ -108,14 +108,14 @@ void Migrator::after(Duration delay, const Move& move, Step step) {
   });
 }
 
-void Migrator::send(Move& move, std::int64_t bytes, Step then, std::int64_t most_bytes_s) {
+void Migrator::send(Move& move, std::int64_t bytes, Step then, std::int64_t max_bytes_s) {
   move.bytes += bytes;
   move.flow = network_.send(
       move.source, move.target, bytes,
       [this, vm = move.vm, serial = move.serial, then] {
         if (Move* still = find(vm, serial)) (this->*then)(*still);
       },
-      most_bytes_s);
+      max_bytes_s);
 }
 
 void Migrator::accepted(Move& move) {

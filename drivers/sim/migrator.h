@@ -118,7 +118,7 @@ class Migrator {
 
   void after(Duration delay, const Move& move, Step step);
   void send(Move& move, std::int64_t bytes, Step then,
-            std::int64_t most_bytes_s = Network::kNoLimit);
+            std::int64_t max_bytes_s = Network::kNoLimit);
   Move* find(std::size_t vm, int serial);
 
   void accepted(Move& move);

@@ -12,11 +12,11 @@ constexpr std::int64_t kPerByte = 1'000;
 }  // namespace
 
 Network::FlowId Network::send(std::size_t from, std::size_t to, std::int64_t bytes,
-                              reactor::Work done, std::int64_t most_bytes_s) {
+                              reactor::Work done, std::int64_t max_bytes_s) {
   const FlowId id = ++last_;
   Flow flow{.from = from,
             .to = to,
-            .most = most_bytes_s,
+            .max = max_bytes_s,
             .left = bytes * kPerByte,
             .since = loop_.now(),
             .done = std::move(done)};
@@ -65,7 +65,7 @@ std::int64_t Network::rate_of(const Flow& flow) const {
   if (held(flow.from) || held(flow.to)) return 0;
   const std::int64_t flows =
       std::max(std::ssize(ports_.at(flow.from).sending), std::ssize(ports_.at(flow.to).receiving));
-  return std::min(bytes_s_ / flows, flow.most);
+  return std::min(bytes_s_ / flows, flow.max);
 }
 
 void Network::tell_rate(std::size_t host) {

@@ -28,7 +28,7 @@ class Network {
 
   /// Runs `done` when all bytes have arrived, but never from inside this call.
   FlowId send(std::size_t from, std::size_t to, std::int64_t bytes, reactor::Work done,
-              std::int64_t most_bytes_s = kNoLimit);
+              std::int64_t max_bytes_s = kNoLimit);
   /// Bytes that have not arrived yet. 0 after the flow has ended.
   std::int64_t left(FlowId flow) const;
   /// Ends the flow without a call of its `done`.
@@ -40,7 +40,7 @@ class Network {
  private:
   struct Flow {
     std::size_t from, to;
-    std::int64_t most = 0;  ///< bytes per second
+    std::int64_t max = 0;   ///< bytes per second
     std::int64_t left = 0;  ///< still to send at `since`, in thousandths of a byte
     std::int64_t rate = 0;  ///< bytes per second (= thousandths of a byte per millisecond)
     reactor::Instant since{};

@@ -25,8 +25,8 @@ SimAgent::SimAgent(AgentWorld shared, std::size_t host)
       host_(host),
       boot_{"boot-of-" + model().plan.name.text},
       up_before_(kUpBefore + kUpApart * static_cast<std::int64_t>(host)),
-      gate_(boot_),
-      keeper_(kAckLimit) {}
+      validator_(boot_),
+      suspend_(kAckLimit) {}
 
 void SimAgent::start() {
   state_ = model().asleep ? AgentState::down : AgentState::up;
@@ -66,7 +66,7 @@ void SimAgent::follow_name() {
 
 void SimAgent::end() {
   ++samples_;
-  keeper_ = actors::agent::SuspendMachine{kAckLimit};
+  suspend_ = actors::agent::SuspendMachine{kAckLimit};
   told_to_sleep_.reset();
 }
 
@@ -74,9 +74,9 @@ void SimAgent::end() {
 void SimAgent::booted() {
   boot_.text = "boot-" + std::to_string(++boots_) + "-of-" + model().plan.name.text;
   up_before_ = kBoots - shared_.loop.now().time_since_epoch();
-  const std::int64_t epoch = gate_.epoch();
-  gate_ = actors::agent::CommandValidator{boot_};
-  gate_.heard(epoch);
+  const std::int64_t epoch = validator_.epoch();
+  validator_ = actors::agent::CommandValidator{boot_};
+  validator_.heard(epoch);
   revision_ = seq_ = 0;
   hold_autostart();
   if (!dead_) begin_anew();
@@ -124,7 +124,7 @@ void SimAgent::put_info() {
                 .address = name().text,  // as if conf.yaml had a libvirt_uri for each host
                 .migration_address = {},
                 .version = "sim",
-                .epoch = gate_.epoch(),
+                .epoch = validator_.epoch(),
                 .vms = {},
                 .facts = {{.userfaultfd = actors::ports::Userfaultfd::everybody,
                            .qemu_user = {},
@@ -156,9 +156,9 @@ void SimAgent::domains_changed() {
 // sees commands that were given while it was down.
 void SimAgent::hear(const actors::CommandId& id, const actors::ports::AgentCommand& command) {
   if (silent() || shared_.world.hosts()[host_].power != HostPower::awake) return;
-  const std::int64_t epoch = gate_.epoch();
-  const auto wrong = gate_.check(command, Duration{0});
-  if (gate_.epoch() != epoch) put_info();
+  const std::int64_t epoch = validator_.epoch();
+  const auto wrong = validator_.check(command, Duration{0});
+  if (validator_.epoch() != epoch) put_info();
   if (wrong)
     return act(actors::agent::Say{{.host = {},
                                    .command = id,
@@ -216,16 +216,16 @@ void SimAgent::end_incoming(const actors::CommandId& id, const actors::VmId& vm)
 
 void SimAgent::feed(const actors::agent::PowerEvent& event) {
   if (dead_ || off_) return;
-  for (const actors::agent::PowerAction& action : keeper_.on(shared_.loop.now(), event))
+  for (const actors::agent::PowerAction& action : suspend_.on(shared_.loop.now(), event))
     std::visit([this](const auto& known) { act(known); }, action);
   watch_deadline();
 }
 
 void SimAgent::watch_deadline() {
-  const auto deadline = keeper_.deadline();
+  const auto deadline = suspend_.deadline();
   if (!deadline || *deadline < shared_.loop.now()) return;
   shared_.loop.after(*deadline - shared_.loop.now(), [this, deadline] {
-    if (keeper_.deadline() == deadline) feed(actors::agent::TimePassed{});
+    if (suspend_.deadline() == deadline) feed(actors::agent::TimePassed{});
   });
 }
 

@@ -95,8 +95,8 @@ class SimAgent {
   actors::ports::AgentState state_ = actors::ports::AgentState::up;  ///< as in its last host info
   bool dead_ = false, off_ = false, was_silent_ = false;
   Duration up_before_;  ///< BOOTTIME at the loop's time zero
-  actors::agent::CommandValidator gate_;
-  actors::agent::SuspendMachine keeper_;
+  actors::agent::CommandValidator validator_;
+  actors::agent::SuspendMachine suspend_;
   Duration up_since_{};  ///< BOOTTIME of the last start or resume
   std::int64_t revision_ = 0, seq_ = 0;
   int samples_ = 0;  ///< increased to cancel the running timer for samples

@@ -12,7 +12,7 @@ using actors::ports::ShutoffReason;
 namespace {
 
 constexpr Duration kAgain{1'000};
-constexpr Duration kPatience{30'000};  // after this time, a refused command is not tried again
+constexpr Duration kRetryTimeout{30'000};  // after this time, a refused command is not tried again
 constexpr Duration kSaves{2'000};
 
 }  // namespace
@@ -29,7 +29,7 @@ void SimOperator::start() {
 void SimOperator::attempt(const ManualAction& deed) {
   const Duration now = loop_.now().time_since_epoch();
   const bool waits_for_loss = deed.kind == ManualActionKind::destroy_remains;
-  if (now >= deed.until || (now >= deed.at + kPatience && !waits_for_loss)) return;
+  if (now >= deed.until || (now >= deed.at + kRetryTimeout && !waits_for_loss)) return;
   if (!act(deed)) return loop_.after(kAgain, [this, &deed] { attempt(deed); });
   if (deed.until < Duration::max()) loop_.after(deed.until - now, [this, &deed] { undo(deed); });
 }

@@ -26,7 +26,7 @@ constexpr Duration kRedisAnswers{2};
 constexpr Duration kPasses{1};  // from an agent through Redis to the controller
 constexpr Duration kLeaseTaken{5};
 constexpr Duration kGoneNoticed{1'000};
-constexpr std::size_t kMostAppends = 10'000;
+constexpr std::size_t kMaxAppends = 10'000;
 constexpr Duration kReadAgain{10'000};  // as drivers/redis does
 
 using IdNumbers = std::pair<std::int64_t, std::int64_t>;
@@ -164,7 +164,7 @@ void SimStore::read_info(const HostId& host, Done<HostInfo> done) {
 
 void SimStore::add(HostSample sample) {
   if (gone() || !waiting_.empty()) {  // keeps the order of the samples
-    if (waiting_.size() >= kMostAppends) waiting_.pop_front();
+    if (waiting_.size() >= kMaxAppends) waiting_.pop_front();
     return waiting_.push_back(std::move(sample));
   }
   stats_.push_back({advance(last_id_, wall_clock()), std::move(sample)});

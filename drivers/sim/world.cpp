@@ -182,13 +182,13 @@ std::int64_t World::serve(Domain& domain, std::int64_t ms) {
 // The host's own work gets its CPU first, because the VMs depend on it.
 void World::share(Host& host) {
   const Ucores own = host.model.overhead + host.moving;
-  const Ucores most = host.model.cores * kUcoresPerCore;
+  const Ucores max = host.model.cores * kUcoresPerCore;
   host.used = own;
   for (Domain& domain : host.domains) {
     domain.wants = executes(domain.state) ? vms_[domain.vm].wants : 0;
     host.used += domain.rate = asks(domain);
   }
-  if (host.used > most) host.used = own + squeeze(host, most - own);
+  if (host.used > max) host.used = own + squeeze(host, max - own);
   for (Domain& domain : host.domains)
     domain.waits = waits(domain);
   host.milliwatts = draws(host);
@@ -202,12 +202,12 @@ Ucores World::waits(const Domain& domain) const {
   return std::max(all * (kAllPct - domain.slow_pct) / kAllPct - domain.rate, Ucores{0});
 }
 
-Ucores World::squeeze(Host& host, Ucores most) {
+Ucores World::squeeze(Host& host, Ucores max) {
   std::vector<Ucores> demands;
   demands.reserve(host.domains.size());
   for (const Domain& domain : host.domains)
     demands.push_back(domain.rate);
-  const std::vector<Ucores> grants = max_min(most, demands);
+  const std::vector<Ucores> grants = max_min(max, demands);
   Ucores sum = 0;
   for (std::size_t i = 0; i < grants.size(); ++i)
     sum += host.domains[i].rate = grants[i];

@@ -104,7 +104,7 @@ struct Totals {
 /// "00000000-0000-4000-8000-000000000001".
 VmId vm_id(std::size_t place);
 
-/// Gets the events of all hosts. The simulated hypervisor, the agents and the referee listen.
+/// Gets the events of all hosts. The simulated hypervisor, the agents and the checker listen.
 class WorldListener {
  public:
   virtual ~WorldListener() = default;
@@ -177,8 +177,8 @@ class World {
   std::int64_t serve(Domain& domain, std::int64_t ms);
   void share(Host& host);
   Ucores waits(const Domain& domain) const;
-  /// Divides `most` among the host's VMs. Returns the sum that they get.
-  Ucores squeeze(Host& host, Ucores most);
+  /// Divides `max` among the host's VMs. Returns the sum that they get.
+  Ucores squeeze(Host& host, Ucores max);
   void follow_load(std::size_t vm);
   void forget_ends(std::size_t host);
   void set_power(std::size_t host, HostPower power);

@@ -23,8 +23,8 @@ namespace {
 
 constexpr unsigned kIdleSeconds = 10;  // a connection that neither asks nor reads is closed
 // The listen backlog. It is short: a dead connection in it later takes a slot for kIdleSeconds.
-constexpr unsigned kMostWaiting = 64;
-constexpr MHD_UNSIGNED_LONG_LONG kLongestWaitMs = 1'000;
+constexpr unsigned kMaxWaiting = 64;
+constexpr MHD_UNSIGNED_LONG_LONG kMaxWaitMs = 1'000;
 constexpr std::size_t kEventBlock = 16UL << 10;
 constexpr int kForbidden = 403, kNotFound = 404, kNotAllowed = 405;
 
@@ -167,10 +167,10 @@ Result<std::string> HttpServer::open() {
                          (address->ai_family == AF_INET6 ? static_cast<unsigned>(MHD_USE_IPv6)
                                                          : static_cast<unsigned>(MHD_NO_FLAG));
   daemon_ = MHD_start_daemon(flags, 0, nullptr, nullptr, &Calls::answer, this, MHD_OPTION_SOCK_ADDR,
-                             address->ai_addr, MHD_OPTION_CONNECTION_LIMIT, kMostClients,
-                             MHD_OPTION_PER_IP_CONNECTION_LIMIT, kMostOfOneAddress,
+                             address->ai_addr, MHD_OPTION_CONNECTION_LIMIT, kMaxClients,
+                             MHD_OPTION_PER_IP_CONNECTION_LIMIT, kMaxOfOneAddress,
                              MHD_OPTION_CONNECTION_TIMEOUT, kIdleSeconds,
-                             MHD_OPTION_LISTEN_BACKLOG_SIZE, kMostWaiting, MHD_OPTION_END);
+                             MHD_OPTION_LISTEN_BACKLOG_SIZE, kMaxWaiting, MHD_OPTION_END);
   if (!daemon_)
     return Error{Errc::refused, "web.listen: cannot listen on " + listen_ +
                                     "; is it in use, or no address of this machine?"};
@@ -202,9 +202,9 @@ void HttpServer::run() {
     MHD_run(daemon_);
     MHD_run(daemon_);
   });
-  MHD_UNSIGNED_LONG_LONG wait_ms = kLongestWaitMs;
+  MHD_UNSIGNED_LONG_LONG wait_ms = kMaxWaitMs;
   MHD_get_timeout(daemon_, &wait_ms);
-  run_soon(reactor::Duration{static_cast<std::int64_t>(std::min(wait_ms, kLongestWaitMs))});
+  run_soon(reactor::Duration{static_cast<std::int64_t>(std::min(wait_ms, kMaxWaitMs))});
 }
 
 // Waits at least 1 ms. With 0 ms, libuv would run this timer again and again, and nothing else.
@@ -240,12 +240,11 @@ void HttpServer::make_room(const std::string& address) {
   std::map<std::string, std::size_t> counts;
   for (const Client& client : clients_)
     if (!client.address.empty()) ++counts[client.address];
-  const bool too_many = counts[address] >= kMostListenersOfOneAddress;
-  if (!too_many && clients_.size() < kMostListeners) return;
-  const auto most =
-      std::ranges::max_element(counts, {}, [](const auto& one) { return one.second; });
+  const bool too_many = counts[address] >= kMaxListenersOfOneAddress;
+  if (!too_many && clients_.size() < kMaxListeners) return;
+  const auto max = std::ranges::max_element(counts, {}, [](const auto& one) { return one.second; });
   const auto oldest =
-      std::ranges::find(clients_, too_many ? address : most->first, &Client::address);
+      std::ranges::find(clients_, too_many ? address : max->first, &Client::address);
   if (oldest != clients_.end()) end(*oldest);
 }
 
@@ -264,7 +263,7 @@ void HttpServer::publish(std::string_view event, std::string_view data) {
   std::string text;
   text.append("event: ").append(event).append("\ndata: ").append(data).append("\n\n");
   for (Client& client : clients_) {
-    if (!client.unsent.empty() && client.unsent.size() + text.size() > kMostUnsent) continue;
+    if (!client.unsent.empty() && client.unsent.size() + text.size() > kMaxUnsent) continue;
     client.unsent += text;
     if (std::exchange(client.waits, false)) MHD_resume_connection(client.connection);
   }

@@ -1,7 +1,7 @@
 // A small web server in the loop, without threads: pages, and server-sent events.
 //
 // The server is read-only: it answers only GET and HEAD. A request must name this machine by its
-// address or host name, so that no other web site can read it (DNS rebinding). At most kMostClients
+// address or host name, so that no other web site can read it (DNS rebinding). At most kMaxClients
 // are connected. A client that does not read its events loses them, and delays nothing else. If
 // there are too many event listeners, the server takes the IP address with the most listeners, and
 // closes its oldest one.
@@ -25,11 +25,11 @@ struct MHD_Connection;
 
 namespace drivers::web {
 
-inline constexpr unsigned kMostClients = 64;
-inline constexpr unsigned kMostOfOneAddress = 16;
+inline constexpr unsigned kMaxClients = 64;
+inline constexpr unsigned kMaxOfOneAddress = 16;
 /// Limits for event listeners. They are below those for connections, so that pages still load.
-inline constexpr std::size_t kMostListeners = 48, kMostListenersOfOneAddress = 12;
-inline constexpr std::size_t kMostUnsent = 1UL << 20;  ///< bytes of events waiting per client
+inline constexpr std::size_t kMaxListeners = 48, kMaxListenersOfOneAddress = 12;
+inline constexpr std::size_t kMaxUnsent = 1UL << 20;  ///< bytes of events waiting per client
 
 struct Page {
   std::string type;  ///< the Content-Type, such as "text/html; charset=utf-8"

@@ -17,7 +17,7 @@ using pugi::xml_node;
 constexpr int kUsualPageKib = 4;
 
 // A real host needs about 100 KB for all architectures of QEMU.
-constexpr std::size_t kMostGuestBytes = 512 << 10, kMostPageSizes = 16;
+constexpr std::size_t kMaxGuestBytes = 512 << 10, kMaxPageSizes = 16;
 
 std::vector<std::string> machines_of(const xml_node& node) {
   std::set<std::string> out;
@@ -47,7 +47,7 @@ std::vector<GuestKind> guests_of(const xml_node& capabilities) {
       const auto own = machines_of(domain);
       GuestKind kind{domain.attribute("type").as_string(), arch.attribute("name").as_string(),
                      own.empty() ? common : own};
-      if ((bytes += bytes_of(kind)) > kMostGuestBytes) return out;
+      if ((bytes += bytes_of(kind)) > kMaxGuestBytes) return out;
       out.push_back(std::move(kind));
     }
   }
@@ -68,9 +68,9 @@ std::string cpu_of(const xml_node& cpu) {
 }  // namespace
 
 std::optional<Capabilities> read_capabilities(std::string_view xml) {
-  constexpr std::size_t kLongest = 2 << 20;
+  constexpr std::size_t kMax = 2 << 20;
   pugi::xml_document document;
-  if (xml.size() > kLongest || !document.load_buffer(xml.data(), xml.size())) return std::nullopt;
+  if (xml.size() > kMax || !document.load_buffer(xml.data(), xml.size())) return std::nullopt;
   const xml_node host = document.child("capabilities").child("host");
   if (!host) return std::nullopt;
   Capabilities out;
@@ -79,7 +79,7 @@ std::optional<Capabilities> read_capabilities(std::string_view xml) {
     if (const int size = pages.attribute("size").as_int(); size > kUsualPageKib)
       out.huge_page_sizes.push_back({size});
   std::ranges::sort(out.huge_page_sizes);
-  out.huge_page_sizes.resize(std::min(out.huge_page_sizes.size(), kMostPageSizes));
+  out.huge_page_sizes.resize(std::min(out.huge_page_sizes.size(), kMaxPageSizes));
   out.cpu = cpu_of(host.child("cpu"));
   out.guests = guests_of(document.child("capabilities"));
   return out;

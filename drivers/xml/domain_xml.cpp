@@ -38,7 +38,7 @@ std::int64_t kib(const xml_node& amount, const char* number) {
   const std::int64_t size = *number != '\0' ? amount.attribute(number).as_llong(0) : count;
   const std::size_t prefix = "kKmMgGtT"sv.find(unit.substr(0, 1));
   const std::int64_t factor = prefix == unit.npos ? 1 : std::int64_t{1} << (prefix / 2 * 10);
-  const auto bounded = std::clamp(size, std::int64_t{0}, actors::kMostAmount / factor) * factor;
+  const auto bounded = std::clamp(size, std::int64_t{0}, actors::kMaxAmount / factor) * factor;
   return prefix == unit.npos ? bounded / 1024 : bounded;
 }
 
@@ -47,7 +47,7 @@ Kib memory_of(const xml_node& domain) {
   std::int64_t sum = kib(domain.child("memory"), "");
   if (sum > 0) return {sum};
   for (const xml_node& cell : domain.child("cpu").child("numa").children("cell"))
-    sum = std::min(sum + kib(cell, "memory"), actors::kMostAmount);
+    sum = std::min(sum + kib(cell, "memory"), actors::kMaxAmount);
   return {sum};
 }
 
@@ -232,12 +232,12 @@ void read_blockers(const xml_node& domain, VmRequirements& into) {
 // Shortens the lists, because the controller keeps them for each VM, and a host can report
 // thousands of VMs. Some ties of each kind remain, which is enough to keep the VM from moving.
 void keep_short(VmRequirements& requirements) {
-  constexpr std::size_t kMostOfAKind = 4, kMostSizes = 16, kMostLabels = 64;
+  constexpr std::size_t kMaxOfAKind = 4, kMaxSizes = 16, kMaxLabels = 64;
   std::map<BlockerKind, std::size_t> seen;
   std::erase_if(requirements.blockers,
-                [&](const Blocker& one) { return ++seen[one.kind] > kMostOfAKind; });
-  requirements.page_sizes.resize(std::min(requirements.page_sizes.size(), kMostSizes));
-  requirements.labels.resize(std::min(requirements.labels.size(), kMostLabels));
+                [&](const Blocker& one) { return ++seen[one.kind] > kMaxOfAKind; });
+  requirements.page_sizes.resize(std::min(requirements.page_sizes.size(), kMaxSizes));
+  requirements.labels.resize(std::min(requirements.labels.size(), kMaxLabels));
   requirements = VmRequirements{requirements};  // a copy has no spare capacity
 }
 
@@ -251,11 +251,11 @@ bool has_labels(const xml_node& node) {
 
 // Reads the VM's labels, which the operator's rules use. White space separates them.
 std::vector<std::string> read_labels(const xml_node& metadata) {
-  constexpr std::size_t kMostBytes = 4'096;
+  constexpr std::size_t kMaxBytes = 4'096;
   std::string text;
   for (const xml_node& piece : metadata.find_child(has_labels))  // comments split the text
     text.append(piece.value()).append(" ");
-  std::istringstream words{text.substr(0, kMostBytes)};
+  std::istringstream words{text.substr(0, kMaxBytes)};
   return {std::istream_iterator<std::string>{words}, {}};
 }
 
@@ -274,10 +274,10 @@ std::optional<GuestCpu> read_cpu(const xml_node& domain, const VmRequirements& r
   const std::string mode = attribute(node, "mode");
   const bool of_host = mode == "host-passthrough" || mode == "maximum";
   if (!node || (of_host ? host_cpu.empty() : !node.child("model"))) return std::nullopt;
-  constexpr std::size_t kLongest = 16 << 10;
+  constexpr std::size_t kMax = 16 << 10;
   GuestCpu cpu{
       {}, requirements.virt, requirements.arch, of_host ? host_cpu : text_of(node), of_host};
-  if (cpu.xml.size() > kLongest) return std::nullopt;
+  if (cpu.xml.size() > kMax) return std::nullopt;
   cpu.id = id_of(cpu);
   return cpu;
 }
@@ -286,7 +286,7 @@ std::optional<GuestCpu> read_cpu(const xml_node& domain, const VmRequirements& r
 
 std::optional<DomainFacts> read_domain(std::string_view xml, const std::string& host_cpu) {
   pugi::xml_document document;
-  if (xml.size() > kLongestDefinition || !document.load_buffer(xml.data(), xml.size()))
+  if (xml.size() > kMaxDefinitionBytes || !document.load_buffer(xml.data(), xml.size()))
     return std::nullopt;
   const xml_node domain = document.child("domain");
   DomainFacts out;

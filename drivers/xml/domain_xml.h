@@ -18,7 +18,7 @@ struct DomainFacts {
 };
 
 /// Most bytes of a domain XML, so that a host cannot fill the controller's memory.
-inline constexpr std::size_t kLongestDefinition = 256 << 10;
+inline constexpr std::size_t kMaxDefinitionBytes = 256 << 10;
 
 /// Returns none unless the XML is a domain with a name, and is not too long. An invalid UUID also
 /// gives none. Without a UUID, `needs.vm` is empty.

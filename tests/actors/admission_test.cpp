@@ -22,7 +22,7 @@ const Load kSmall{{100}, {1000}};
 const Instant kStart{1h};
 
 AdmissionLimits limits() {
-  return {.tickets = 1, .queue_limit = 2, .most = {{850}, {8000}}, .ticket_timeout = 60s};
+  return {.tickets = 1, .queue_limit = 2, .max = {{850}, {8000}}, .ticket_timeout = 60s};
 }
 
 /// Of a host with other VMs.

@@ -1,8 +1,8 @@
 // A pool whose VMs belong to a cloud: design.md §10.
 #include <doctest/doctest.h>
 
-#include "actors/pool/doubt.h"
-#include "actors/pool/shut_off.h"
+#include "actors/pool/blockers.h"
+#include "actors/pool/start_checks.h"
 #include "tests/actors/dice.h"
 #include "tests/actors/pools.h"
 

@@ -4,7 +4,7 @@
 #include "reactor/virtual_loop.h"
 #include "tests/actors/witness.h"
 #include "tests/sim/replays.h"
-#include "tools/sim/experiments/ports_of_one_start.h"
+#include "tools/sim/experiments/checked_ports.h"
 
 using namespace actors;
 using namespace actors::ports;
@@ -16,18 +16,18 @@ using reactor::Unit;
 /// All parts of a run. The agents write through it, so that it can add their quirks.
 struct World::Run final : drivers::sim::AgentOutlet {
   /// Adds the quirks to the answers that the controller gets.
-  struct QuirkyPorts final : experiments::PortsOfOneStart {
+  struct QuirkyPorts final : experiments::CheckedPorts {
     QuirkyPorts(Run& of, drivers::sim::Models& to)
-        : PortsOfOneStart(of.loop, {to.hypervisor(), to.wake(), to.commands(), to.store()},
-                          *of.referee),
+        : CheckedPorts(of.loop, {to.hypervisor(), to.wake(), to.commands(), to.store()},
+                       *of.checker),
           run(of) {}
 
     void open(const HostId& host, const std::string& uri) override {
       close(host);  // the real driver connects again for a new URI, and the model does not
-      PortsOfOneStart::open(host, uri);
+      CheckedPorts::open(host, uri);
     }
     void look_up(const HostId& host, const VmId& vm, Done<DomainStatus> answer) override {
-      PortsOfOneStart::look_up(host, vm, [=](const auto& result) {
+      CheckedPorts::look_up(host, vm, [=](const auto& result) {
         if (!result.ok()) return answer(result);
         DomainStatus found = result.value();
         if (found.state == DomainState::shut_off) found.has_memory = false;  // as libvirt says
@@ -36,7 +36,7 @@ struct World::Run final : drivers::sim::AgentOutlet {
     }
     void inspect(const InspectCall& call, Done<Inspection> answer) override {
       if (!run.hosts[call.host].answers_inspections) return;
-      PortsOfOneStart::inspect(call, [=, this](const auto& result) {
+      CheckedPorts::inspect(call, [=, this](const auto& result) {
         if (!result.ok()) return answer(result);
         Inspection found = result.value();
         found.capabilities.guests = {{"kvm", "x86_64", run.hosts[call.host].machines}};
@@ -50,7 +50,7 @@ struct World::Run final : drivers::sim::AgentOutlet {
     }
     void act(const actors::ports::ActCall& call, Done<Unit> answer) override {
       if (stops(call.act)) return answer(Unit{});  // no guest reacts
-      if (call.act != DomainAct::start) return PortsOfOneStart::act(call, answer);
+      if (call.act != DomainAct::start) return CheckedPorts::act(call, answer);
       const Duration takes = run.hosts[call.host].start_takes;
       if (run.vms[call.vm].locked)
         return run.loop.after(takes, [=] { answer(Error{Errc::locked, "Failed to get lock"}); });
@@ -63,9 +63,9 @@ struct World::Run final : drivers::sim::AgentOutlet {
         to.hypervisor().act(call, answer);
       });
     }
-    using PortsOfOneStart::read;
+    using CheckedPorts::read;
     void read(const HostId& host, Done<Power> answer) override {
-      if (run.hosts[host].tells_power) return PortsOfOneStart::read(host, answer);
+      if (run.hosts[host].tells_power) return CheckedPorts::read(host, answer);
       answer(Error{Errc::unreachable, "no answer"});
     }
     void give(const HostId& host, const AgentCommand& command, Done<CommandId> answer) override {
@@ -73,14 +73,14 @@ struct World::Run final : drivers::sim::AgentOutlet {
       if (command.probe && command.probe->vm && run.vms[*command.probe->vm].console_open)
         run.with_console.insert(command.probe->id);
       if (command.kind != CommandKind::suspend || !quirks.refuses)
-        return PortsOfOneStart::give(host, command, answer);
+        return CheckedPorts::give(host, command, answer);
       const CommandId id{run.models->store().next_id().text};
       answer(id);
       run.reply({host, id, ReplyKind::refused, *quirks.refuses, quirks.says});
     }
     void append(const JournalFields& entry, Done<StreamId> answer) override {
       run.note(read_entry(entry).value());
-      PortsOfOneStart::append(entry, answer);
+      CheckedPorts::append(entry, answer);
     }
 
     Run& run;
@@ -118,7 +118,7 @@ struct World::Run final : drivers::sim::AgentOutlet {
       host.capacity = {host.cores * 1'000};
     models.emplace(loop, scenario, scenario.wall, this);
     cloud.emplace(loop, models->world(), models->hypervisor());
-    referee.emplace(loop, *models, scenario.settings);
+    checker.emplace(loop, *models, scenario.settings);
     models->store().keep_stats(48h);
     models->store().tell(relay);
     loop.after(0s, [this] {  // after the test has set its VMs and quirks
@@ -128,7 +128,7 @@ struct World::Run final : drivers::sim::AgentOutlet {
   }
   void start_controller() {
     if (!models) build_models();
-    referee->controller_starts();
+    checker->controller_starts();
     const auto wall = [this] { return models->store().wall_clock(); };
     Ports all = ports.emplace(*this, *models).ports();
     if (scenario.settings.cloud) all.cloud = &*cloud;
@@ -150,7 +150,7 @@ struct World::Run final : drivers::sim::AgentOutlet {
   Relay relay;
   std::optional<drivers::sim::Models> models;
   std::optional<drivers::sim::SimCloud> cloud;
-  std::optional<experiments::Referee> referee;
+  std::optional<experiments::InvariantChecker> checker;
   std::optional<QuirkyPorts> ports;
   std::optional<Controller> controller;
   Turn done;  ///< all changes and effects of this controller
@@ -211,8 +211,8 @@ bool World::run_until(const std::function<bool()>& reached, Duration limit) {
   for (const reactor::Instant end = now() + limit; now() < end && !reached();) {
     run_->loop.run_until(std::min(*run_->loop.next(), end));
     run_->controller->end_turn();
-    run_->referee->check(reconciler());
-    if (!run_->referee->broken().empty()) FAIL(run_->referee->broken().front());
+    run_->checker->check(reconciler());
+    if (!run_->checker->broken().empty()) FAIL(run_->checker->broken().front());
   }
   return reached();
 }

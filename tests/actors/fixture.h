@@ -1,4 +1,4 @@
-// The real controller on the models of drivers/sim, driven step by step by a test. The referee and
+// The real controller on the models of drivers/sim, driven step by step by a test. The checker and
 // the rules of witness.h check the run. Hosts have one core and 16 GiB, VMs one vCPU and 2 GiB.
 #pragma once
 

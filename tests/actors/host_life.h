@@ -21,7 +21,7 @@ inline constexpr Needed kNobody{0, true}, kOne{1, true};
 inline const CommandAnswered kSuspendNotice{ReplyKind::going_down, RefusalKind::none, {}};
 
 /// A host actor, its settings and the time it lives in.
-struct HostLife {
+struct HostFixture {
   PowerMachine actor{};
   PowerSettings settings{};
   PowerProfile plan = power_profile({}, {}, {}, settings);
@@ -34,23 +34,23 @@ struct HostLife {
   }
 };
 
-inline HostLife awake_host() {
-  HostLife life;
+inline HostFixture awake_host() {
+  HostFixture life;
   life.on(Connected{true});
   life.on(Sampled{});
   REQUIRE(life.actor.state() == awake);
   return life;
 }
 
-inline HostLife suspending_host() {
-  HostLife life = awake_host();
+inline HostFixture suspending_host() {
+  HostFixture life = awake_host();
   life.on(kNobody);
   REQUIRE(life.actor.state() == suspending);
   return life;
 }
 
-inline HostLife sleeping_host() {
-  HostLife life = suspending_host();
+inline HostFixture sleeping_host() {
+  HostFixture life = suspending_host();
   life.on(kSuspendNotice);
   life.on(Connected{false});
   life.after(3s, Tick{});
@@ -58,8 +58,8 @@ inline HostLife sleeping_host() {
   return life;
 }
 
-inline HostLife waking_host() {
-  HostLife life = sleeping_host();
+inline HostFixture waking_host() {
+  HostFixture life = sleeping_host();
   life.on(kOne);
   REQUIRE(life.actor.state() == waking);
   return life;

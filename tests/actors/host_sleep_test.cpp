@@ -2,7 +2,7 @@
 #include "tests/actors/host_life.h"
 
 TEST_CASE("host: suspending: goodbye is acknowledged, and silence after it proves sleep") {
-  HostLife life = suspending_host();
+  HostFixture life = suspending_host();
   CHECK(life.on(kSuspendNotice).effects == std::vector<HostEffect>{TellAgent{CommandKind::ack}});
   CHECK_FALSE(life.after(2'999ms, Tick{}).change);
   CHECK(why(life.after(1ms, Tick{})) == ReasonCode::confirmed_asleep);
@@ -10,7 +10,7 @@ TEST_CASE("host: suspending: goodbye is acknowledged, and silence after it prove
 }
 
 TEST_CASE("host: asleep: its agent says much later that it could not sleep: no proof of a sleep") {
-  HostLife life = suspending_host();
+  HostFixture life = suspending_host();
   life.on(kSuspendNotice);
   life.after(3s, Tick{});
   REQUIRE(life.actor.state() == asleep);
@@ -20,7 +20,7 @@ TEST_CASE("host: asleep: its agent says much later that it could not sleep: no p
 }
 
 TEST_CASE("host: suspending: verified by a command: its power is asked once a second till asleep") {
-  HostLife life = suspending_host();
+  HostFixture life = suspending_host();
   life.plan.verify = SuspendCheck::command;
   life.on(kSuspendNotice);
   CHECK(life.after(3s, Tick{}).effects == std::vector<HostEffect>{AskPower{}});
@@ -32,7 +32,7 @@ TEST_CASE("host: suspending: verified by a command: its power is asked once a se
 
 TEST_CASE("host: suspending: off is a BMC's word for S3, but not a command's") {
   for (const SuspendCheck verify : {SuspendCheck::command, SuspendCheck::s3}) {
-    HostLife life = suspending_host();
+    HostFixture life = suspending_host();
     life.plan.verify = verify;
     life.on(kSuspendNotice);
     life.after(3s, Tick{});
@@ -41,13 +41,13 @@ TEST_CASE("host: suspending: off is a BMC's word for S3, but not a command's") {
 }
 
 TEST_CASE("host: silent: it is off: as good as asleep, it may be woken") {
-  HostLife life;
+  HostFixture life;
   life.after(10s, Tick{});
   CHECK(life.on(PowerRead{Power::off}).change->to == asleep);
 }
 
 TEST_CASE("host: suspending: a power read without goodbye proves nothing") {
-  HostLife life = suspending_host();
+  HostFixture life = suspending_host();
   CHECK_FALSE(life.on(PowerRead{Power::asleep}).change);
 }
 
@@ -55,7 +55,7 @@ TEST_CASE("host: suspending: in use after all, or nobody can tell: awake, asked 
   for (const auto& [refusal, code] :
        {std::pair{RefusalKind::in_use, ReasonCode::suspend_in_use},
         std::pair{RefusalKind::not_now, ReasonCode::suspend_not_now}}) {
-    HostLife life = suspending_host();
+    HostFixture life = suspending_host();
     CHECK(why(life.on(CommandAnswered{ReplyKind::refused, refusal, "its words"})) == code);
     CHECK(life.actor.state() == awake);
     CHECK_FALSE(life.on(kNobody).change);
@@ -68,11 +68,11 @@ TEST_CASE("host: suspending: in use after all, or nobody can tell: awake, asked 
 }
 
 TEST_CASE("host: suspending: the order was lost, or it is up again at once: awake") {
-  HostLife lost = suspending_host();
+  HostFixture lost = suspending_host();
   CHECK(why(lost.on(CommandLost{"connection refused"})) == ReasonCode::command_not_sent);
   CHECK(lost.actor.state() == awake);
 
-  HostLife up_again = suspending_host();
+  HostFixture up_again = suspending_host();
   up_again.on(kSuspendNotice);
   CHECK(why(up_again.after(1s, Sampled{})) == ReasonCode::host_answered);
   CHECK(up_again.actor.state() == awake);
@@ -80,7 +80,7 @@ TEST_CASE("host: suspending: the order was lost, or it is up again at once: awak
 }
 
 TEST_CASE("host: suspending: a VM came too late for the agent to stop: woken once it sleeps") {
-  HostLife life = suspending_host();
+  HostFixture life = suspending_host();
   life.on(kSuspendNotice);
   life.on(CommandAnswered{ReplyKind::refused, RefusalKind::too_late, "a"});
   life.on(Connected{false});
@@ -89,7 +89,7 @@ TEST_CASE("host: suspending: a VM came too late for the agent to stop: woken onc
 }
 
 TEST_CASE("host: suspending: an operator wants it on the way down: woken once it sleeps") {
-  HostLife life = suspending_host();
+  HostFixture life = suspending_host();
   life.on(ManualUse{.how = "nemuri wake", .wake = true});
   life.on(kSuspendNotice);
   life.on(Connected{false});
@@ -101,7 +101,7 @@ TEST_CASE("host: suspending: an operator wants it on the way down: woken once it
 }
 
 TEST_CASE("host: asleep: an operator wants it: woken") {
-  HostLife life = suspending_host();
+  HostFixture life = suspending_host();
   life.on(kSuspendNotice);
   life.on(Connected{false});
   REQUIRE(life.after(3s, Tick{}).change->to == asleep);
@@ -109,7 +109,7 @@ TEST_CASE("host: asleep: an operator wants it: woken") {
 }
 
 TEST_CASE("host: suspending: refused as unable: faulty for the back-off") {
-  HostLife life = suspending_host();
+  HostFixture life = suspending_host();
   const HostOutcome out =
       life.on(CommandAnswered{ReplyKind::refused, RefusalKind::unable, "no S3 here"});
   CHECK(why(out) == ReasonCode::suspend_refused);
@@ -118,7 +118,7 @@ TEST_CASE("host: suspending: refused as unable: faulty for the back-off") {
 }
 
 TEST_CASE("host: suspending: not down in time: faulty, and the order is taken back") {
-  HostLife life = suspending_host();
+  HostFixture life = suspending_host();
   CHECK_FALSE(life.after(29'999ms, Tick{}).change);
   const HostOutcome out = life.after(1ms, Tick{});
   CHECK(why(out) == ReasonCode::suspend_timed_out);
@@ -126,7 +126,7 @@ TEST_CASE("host: suspending: not down in time: faulty, and the order is taken ba
 }
 
 TEST_CASE("host: suspending: demand on the way down wakes it once it is down") {
-  HostLife life = suspending_host();
+  HostFixture life = suspending_host();
   CHECK_FALSE(life.on(kOne).change);
   life.on(kSuspendNotice);
   life.on(Connected{false});
@@ -137,7 +137,7 @@ TEST_CASE("host: suspending: demand on the way down wakes it once it is down") {
 }
 
 TEST_CASE("host: asleep: nobody needs it: left alone; switched on by hand: awake for a while") {
-  HostLife life = sleeping_host();
+  HostFixture life = sleeping_host();
   CHECK_FALSE(life.after(1h, kNobody).change);
   life.on(Connected{true});
   CHECK(why(life.on(Sampled{})) == ReasonCode::woke_unexpectedly);
@@ -148,7 +148,7 @@ TEST_CASE("host: asleep: nobody needs it: left alone; switched on by hand: awake
 }
 
 TEST_CASE("host: asleep: woken by its own clock: that was no person") {
-  HostLife life = sleeping_host();
+  HostFixture life = sleeping_host();
   life.after(12h - 5s, Connected{true});
   life.on(Sampled{});
   CHECK(life.on(kNobody).change->to == suspending);

@@ -1,14 +1,14 @@
 // What a migration's record does about a postcopy that broke, and about a VM that is lost.
-#include "tests/actors/migration_life.h"
+#include "tests/actors/migration_fixture.h"
 #include "tests/actors/snapshot.h"
 
 TEST_CASE("migration: in doubt for a minute: stranded, looked at every ten seconds, may heal") {
-  for (Life life : {copying_one(), switched_one(), resumed_one()}) {
+  for (MigrationFixture life : {copying_one(), switched_one(), resumed_one()}) {
     life = stranded_one(life);
     CHECK(life.after(1s, Tick{}).effects == kPolls);
     CHECK(life.after(9'900ms, Tick{}).effects.empty());
     CHECK(life.after(100ms, Tick{}).effects == kPolls);
-    Life healed = life;
+    MigrationFixture healed = life;
     healed.found_at_target();
     CHECK(healed.phase() == complete);
     life.look(DomainState::running, DomainState::absent);
@@ -17,7 +17,7 @@ TEST_CASE("migration: in doubt for a minute: stranded, looked at every ten secon
 }
 
 TEST_CASE("migration: stranded, and its owner starts it on the target: it has not arrived") {
-  Life life = stranded_one(switched_one());
+  MigrationFixture life = stranded_one(switched_one());
   life.on(EventReceived{kTarget, DomainEvent::started});
   life.look(DomainState::shut_off, DomainState::running);
   CHECK(life.phase() == ended);
@@ -25,7 +25,7 @@ TEST_CASE("migration: stranded, and its owner starts it on the target: it has no
 }
 
 TEST_CASE("migration: stranded, both ends failed: it is resumed, and completes") {
-  Life life = stranded_one(resumed_one());
+  MigrationFixture life = stranded_one(resumed_one());
   const auto out =
       life.look(DomainState::paused_postcopy_failed, DomainState::running_postcopy_failed);
   CHECK(out.effects == std::vector{MigrationEffect::resume});
@@ -37,7 +37,7 @@ TEST_CASE("migration: stranded, both ends failed: it is resumed, and completes")
 }
 
 TEST_CASE("migration: stranded, one end failed: its source is stopped first") {
-  Life life = stranded_one(resumed_one());
+  MigrationFixture life = stranded_one(resumed_one());
   const auto out = life.look(DomainState::paused_postcopy_failed, DomainState::running_postcopy);
   CHECK(out.effects == std::vector{MigrationEffect::pause_source});
   CHECK(life.phase() == stranded);
@@ -55,8 +55,8 @@ std::vector<ReasonCode> codes_of(const MigrationOutcome& out) {
 using Codes = std::vector<ReasonCode>;
 
 /// Its source has failed, its target still waits, and its agent has just been told.
-Life half_open_one() {
-  Life life = stranded_one(resumed_one());
+MigrationFixture half_open_one() {
+  MigrationFixture life = stranded_one(resumed_one());
   life.look(DomainState::paused_postcopy_failed, DomainState::running_postcopy);
   life.after(life.settings.half_open_timeout, Tick{});
   const auto out = life.look(DomainState::paused_postcopy_failed, DomainState::running_postcopy);
@@ -69,7 +69,7 @@ Life half_open_one() {
 }  // namespace
 
 TEST_CASE("migration: half open: its agent ends the connection, said once, and it is resumed") {
-  Life life = half_open_one();
+  MigrationFixture life = half_open_one();
   CHECK(life.on(CloseAnswered{}).changes.empty());
   CHECK(life.on(Tick{}).effects == kPolls);
   life.look(DomainState::paused_postcopy_failed, DomainState::running_postcopy_failed);
@@ -78,7 +78,7 @@ TEST_CASE("migration: half open: its agent ends the connection, said once, and i
 
 TEST_CASE("migration: after a failed resume, the target hides its failure: it is resumed again") {
   constexpr auto kFailed = DomainState::paused_postcopy_failed;
-  Life life = stranded_one(resumed_one());
+  MigrationFixture life = stranded_one(resumed_one());
   life.look(kFailed, DomainState::running_postcopy_failed);
   life.on(ResumeEnded{kBroken});
   for (const Duration time : {Duration{}, life.settings.half_open_timeout}) {
@@ -93,7 +93,7 @@ TEST_CASE("migration: after a failed resume, the target hides its failure: it is
 }
 
 TEST_CASE("migration: half open, and the agent says no: why, then a person is told") {
-  Life life = half_open_one();
+  MigrationFixture life = half_open_one();
   CHECK(codes_of(life.on(CloseAnswered{"no connection"})) == Codes{ReasonCode::not_ended});
   CHECK(life.migration.reason().detail == "no connection");
   CHECK(life.on(Tick{}).effects == kPolls);
@@ -109,7 +109,7 @@ TEST_CASE("migration: half open, and the agent says no: why, then a person is to
 
 TEST_CASE(
     "migration: its source gave up before it ran: never stopped; once its end is gone: lost") {
-  Life life = stranded_one(switched_one());
+  MigrationFixture life = stranded_one(switched_one());
   const auto look = [&](DomainState target) {
     return life.look(DomainState::paused_postcopy_failed, target);
   };
@@ -125,7 +125,7 @@ TEST_CASE(
 }
 
 TEST_CASE("migration: resuming fails: stranded again, until the operator is asked for") {
-  Life life = stranded_one(resumed_one());
+  MigrationFixture life = stranded_one(resumed_one());
   life.settings.resume_tries = 1;
   life.look(DomainState::paused_postcopy_failed, DomainState::running_postcopy_failed);
   const auto out = life.on(ResumeEnded{kBroken});
@@ -145,8 +145,8 @@ TEST_CASE("migration: resuming fails: stranded again, until the operator is aske
 namespace {
 
 /// A lost migration whose remains nemuri destroys just now.
-Life restarting_one() {
-  Life life = cleared_one();
+MigrationFixture restarting_one() {
+  MigrationFixture life = cleared_one();
   CHECK(life.on(Tick{}).effects == kPolls);
   CHECK(life.look(DomainState::paused_postcopy_failed, DomainState::absent).effects ==
         std::vector{MigrationEffect::destroy_at_source});
@@ -157,7 +157,7 @@ Life restarting_one() {
 }  // namespace
 
 TEST_CASE("migration: lost, and to be started anew: what is left is destroyed, then it starts") {
-  Life life = restarting_one();
+  MigrationFixture life = restarting_one();
   CHECK(life.after(10s, Tick{}).effects == kPolls);
   const auto out = life.look(DomainState::absent, DomainState::absent);
   CHECK(out.effects == std::vector{MigrationEffect::start_at_source});
@@ -168,7 +168,7 @@ TEST_CASE("migration: lost, and to be started anew: what is left is destroyed, t
 }
 
 TEST_CASE("migration: lost, and Redis does not answer: nothing is destroyed until it does") {
-  Life life = unchecked_one();
+  MigrationFixture life = unchecked_one();
   for (int i = 0; i < 20; ++i) {
     life.on(DefinitionSaved{"Redis does not answer"});
     CHECK(life.after(10s, Tick{}).effects == kPolls);
@@ -182,7 +182,7 @@ TEST_CASE("migration: lost, and Redis does not answer: nothing is destroyed unti
 TEST_CASE(
     "migration: lost: the saved definition is used only if the source has no remains to ask") {
   for (const DomainState source : {DomainState::paused_postcopy_failed, DomainState::shut_off}) {
-    Life life = unchecked_one();
+    MigrationFixture life = unchecked_one();
     life.on(DefinitionSaved{"Redis does not answer"});
     life.after(10s, Tick{});
     const auto effects = life.look(source, DomainState::absent).effects;
@@ -192,14 +192,14 @@ TEST_CASE(
 }
 
 TEST_CASE("migration: lost, and no definition is saved: what can't be started is not destroyed") {
-  Life life = unchecked_one();
+  MigrationFixture life = unchecked_one();
   CHECK(life.on(DefinitionSaved{"no definition is saved", true}).effects.empty());
   CHECK(life.phase() == lost);
   CHECK(life.migration.reason().detail == "no definition is saved");
 }
 
 TEST_CASE("migration: only its saved definition tells of it: lost, and not started anew") {
-  Life life;
+  MigrationFixture life;
   life.settings.on_lost = OnLost::restart;
   life.migration = Migration::adopted(plan(), Found::nowhere, life.now);
   for (int i = 0; i < 2; ++i) {
@@ -210,7 +210,7 @@ TEST_CASE("migration: only its saved definition tells of it: lost, and not start
 }
 
 TEST_CASE("migration: only its saved definition tells of it, then a part shows: started anew") {
-  Life life;
+  MigrationFixture life;
   life.settings.on_lost = OnLost::restart;
   life.migration = Migration::adopted(plan(), Found::nowhere, life.now);
   life.after(1s, Tick{});
@@ -224,7 +224,7 @@ TEST_CASE("migration: only its saved definition tells of it, then a part shows: 
 }
 
 TEST_CASE("migration: to be started anew, but its owner saved it meanwhile: ended") {
-  Life life = restarting_one();
+  MigrationFixture life = restarting_one();
   life.after(1s, Tick{});
   life.on(Polled{kSource, DomainState::shut_off, false, ports::ShutoffReason::saved});
   life.on(Polled{kTarget, DomainState::absent});
@@ -232,7 +232,7 @@ TEST_CASE("migration: to be started anew, but its owner saved it meanwhile: ende
 }
 
 TEST_CASE("migration: started anew, and then its owner destroyed it: ended") {
-  Life life = restarting_one();
+  MigrationFixture life = restarting_one();
   life.after(1s, Tick{});
   life.look(DomainState::shut_off, DomainState::absent);
   life.on(EventReceived{kSource, DomainEvent::started});
@@ -243,7 +243,7 @@ TEST_CASE("migration: started anew, and then its owner destroyed it: ended") {
 }
 
 TEST_CASE("migration: started anew before our call came back: it is left running") {
-  Life life = resumed_one();
+  MigrationFixture life = resumed_one();
   life.settings.on_lost = OnLost::restart;
   life.on(EndDisconnected{kTarget});
   life.target_rebooted = Rebooted::yes;
@@ -261,7 +261,7 @@ TEST_CASE("migration: started anew before our call came back: it is left running
 }
 
 TEST_CASE("migration: lost, and then an end has the whole of it: only the other one is cleared") {
-  Life life = restarting_one();
+  MigrationFixture life = restarting_one();
   life.after(10s, Tick{});
   CHECK(life.look(DomainState::paused_postcopy_failed, DomainState::running).effects ==
         std::vector{MigrationEffect::destroy_at_source});
@@ -271,7 +271,7 @@ TEST_CASE("migration: lost, and then an end has the whole of it: only the other 
 }
 
 TEST_CASE("migration: lost, and to be started anew: an end that does not answer is waited for") {
-  Life life = restarting_one();
+  MigrationFixture life = restarting_one();
   life.after(10s, Tick{});
   CHECK(life.on(Polled{kSource, DomainState::absent}).effects.empty());
   CHECK(life.on(Polled{kTarget, std::nullopt}).effects.empty());
@@ -279,7 +279,7 @@ TEST_CASE("migration: lost, and to be started anew: an end that does not answer 
 }
 
 TEST_CASE("migration: lost, and an end does not answer: waited for, and a person is told once") {
-  Life life = restarting_one();
+  MigrationFixture life = restarting_one();
   int told = 0;
   for (int second = 0; second < 1000; ++second)
     for (const PhaseChanged& change : life.after(1s, Tick{}).changes)
@@ -289,7 +289,7 @@ TEST_CASE("migration: lost, and an end does not answer: waited for, and a person
 }
 
 TEST_CASE("migration: lost, and it can't be started: after some tries it is the operator's") {
-  Life life = restarting_one();
+  MigrationFixture life = restarting_one();
   for (int i = 1; i < 5; ++i) {
     life.after(10s, Tick{});
     CHECK(life.look(DomainState::absent, DomainState::absent).effects.size() == 1);

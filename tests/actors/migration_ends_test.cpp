@@ -1,11 +1,11 @@
 // Somebody ends the VM, or moves it elsewhere, while nemuri migrates it.
-#include "tests/actors/migration_life.h"
+#include "tests/actors/migration_fixture.h"
 #include "tests/actors/snapshot.h"
 
 TEST_CASE("migration: its guest shuts itself down: ended, and not started anew") {
   for (const auto& [begun, end] :
        {std::pair{copying_one(), kSource}, {switched_one(), kTarget}, {resumed_one(), kTarget}}) {
-    Life life = to_be_restarted(begun);
+    MigrationFixture life = to_be_restarted(begun);
     life.on(EventReceived{end, DomainEvent::shut_down});
     life.on(CallEnded{kBroken});
     life.migration = restored(life.migration);
@@ -19,7 +19,7 @@ TEST_CASE("migration: its guest shuts itself down: ended, and not started anew")
 
 TEST_CASE(
     "migration: its guest shut itself down on its target: what is left at its source is removed") {
-  Life life = to_be_restarted(resumed_one());
+  MigrationFixture life = to_be_restarted(resumed_one());
   life.on(EventReceived{kTarget, DomainEvent::shut_down});
   life.look(DomainState::paused_postcopy_failed, DomainState::absent);
   const auto effects = life.look(DomainState::paused_postcopy_failed, DomainState::absent).effects;
@@ -29,11 +29,11 @@ TEST_CASE(
 }
 
 TEST_CASE("migration: ended by its owner, and the remains cannot be destroyed: tried again") {
-  const auto look = [](Life& life) {
+  const auto look = [](MigrationFixture& life) {
     life.after(life.settings.poll_interval, Tick{});
     return life.look(DomainState::absent, DomainState::running_postcopy_failed).effects;
   };
-  Life life = resumed_one();
+  MigrationFixture life = resumed_one();
   life.on(EventReceived{kSource, DomainEvent::destroyed});
   look(life);
   CHECK(look(life) == std::vector{MigrationEffect::destroy_at_target});
@@ -58,14 +58,14 @@ TEST_CASE("migration: ended by its owner, and the remains cannot be destroyed: t
 }
 
 TEST_CASE("migration: it runs on its source again: a part that has not failed is not destroyed") {
-  Life life = resumed_one();
+  MigrationFixture life = resumed_one();
   life.on(EventReceived{kSource, DomainEvent::started});
   CHECK(life.look(DomainState::running, DomainState::paused_migrating).effects.empty());
   CHECK(life.migration.taken_to() == HostId{"wh1"});
 }
 
 TEST_CASE("migration: destroyed and started on its source: the part on its target is removed") {
-  Life life = resumed_one();
+  MigrationFixture life = resumed_one();
   life.on(EventReceived{kSource, DomainEvent::destroyed});
   life.on(EventReceived{kSource, DomainEvent::started});
   const auto done = life.look(DomainState::running, DomainState::running_postcopy_failed);
@@ -77,7 +77,7 @@ TEST_CASE(
     "migration: its source is destroyed after the switch: what is left at its target is removed") {
   constexpr auto kPart = DomainState::running_postcopy_failed;
   for (const bool heard : {true, false}) {
-    Life life = resumed_one();
+    MigrationFixture life = resumed_one();
     life.on(CallEnded{kBroken});
     if (heard) life.on(EventReceived{kSource, DomainEvent::destroyed});
     const Polled source =
@@ -102,7 +102,7 @@ TEST_CASE("migration: one host reports an end, but the part on the other host wo
   using enum DomainState;
   for (const auto& [liar, source, target] : {std::tuple{kSource, absent, running_postcopy},
                                              std::tuple{kTarget, paused_postcopy, absent}}) {
-    Life life = to_be_restarted(resumed_one());
+    MigrationFixture life = to_be_restarted(resumed_one());
     life.on(EventReceived{liar, DomainEvent::shut_down});
     for (int look = 0; look < 3; ++look)
       CHECK(life.look(source, target).effects.empty());
@@ -115,8 +115,8 @@ TEST_CASE("migration: one host reports an end, but the part on the other host wo
 
 TEST_CASE(
     "migration: somebody else's postcopy came first: nemuri lets go, though it has switched") {
-  for (const Life& begun : {switched_one(), resumed_one()}) {
-    Life life = to_be_restarted(begun);
+  for (const MigrationFixture& begun : {switched_one(), resumed_one()}) {
+    MigrationFixture life = to_be_restarted(begun);
     CHECK(life.on(CallEnded{reactor::Error{reactor::Errc::busy, "migrates"}}).effects.empty());
     CHECK(life.phase() == ended);
     CHECK(life.migration.taken_to() == HostId{"wh1"});
@@ -126,7 +126,7 @@ TEST_CASE(
 TEST_CASE("migration: the VM rests on its source, then its owner migrates it: nemuri lets go") {
   using enum DomainState;
   for (const int rests : {1, 2}) {
-    Life life = copying_one();
+    MigrationFixture life = copying_one();
     life.on(CallEnded{kBroken});
     for (int i = 0; i < rests; ++i) {
       life.on(Polled{kSource, running_canceled});
@@ -140,7 +140,7 @@ TEST_CASE("migration: the VM rests on its source, then its owner migrates it: ne
 }
 
 TEST_CASE("migration: destroyed by hand while all of it was at its source: ended") {
-  Life life = to_be_restarted(copying_one());
+  MigrationFixture life = to_be_restarted(copying_one());
   life.on(EventReceived{kSource, DomainEvent::destroyed});
   life.on(CallEnded{kBroken});
   poll_twice(life, DomainState::absent, DomainState::absent);
@@ -150,7 +150,7 @@ TEST_CASE("migration: destroyed by hand while all of it was at its source: ended
 // The call may end late, or with an error that says nothing about the target.
 TEST_CASE("migration: destroyed on the target before it ran there, and the source is reachable") {
   for (const bool call_ended : {true, false}) {
-    Life life = to_be_restarted(switched_one());
+    MigrationFixture life = to_be_restarted(switched_one());
     life.on(EventReceived{kTarget, DomainEvent::destroyed});
     if (call_ended) life.on(CallEnded{kBroken});
     poll_twice(life, DomainState::paused_postcopy, DomainState::absent);
@@ -160,7 +160,7 @@ TEST_CASE("migration: destroyed on the target before it ran there, and the sourc
 
 // libvirt destroys the copy on the target, too, when it loses the source's libvirt.
 TEST_CASE("migration: destroyed on the target before it ran there: by a person, or by libvirt") {
-  Life life = to_be_restarted(switched_one());
+  MigrationFixture life = to_be_restarted(switched_one());
   life.on(EndDisconnected{kSource});
   life.on(EventReceived{kTarget, DomainEvent::destroyed});
   life.on(CallEnded{kBroken});
@@ -170,11 +170,11 @@ TEST_CASE("migration: destroyed on the target before it ran there: by a person, 
 
 TEST_CASE("migration: its source crashed, and its remains vanished from a target that did not") {
   for (const Rebooted target : {Rebooted::no, Rebooted::yes}) {
-    Life life = to_be_restarted(switched_one());
+    MigrationFixture life = to_be_restarted(switched_one());
     life.on(EndDisconnected{kTarget});
     life.on(CallEnded{kBroken});
     life.target_rebooted = target;
-    Life undefined = life;  // its owner may have done this after the reboot
+    MigrationFixture undefined = life;  // its owner may have done this after the reboot
     poll_twice(life, DomainState::shut_off, DomainState::shut_off);
     CHECK(life.phase() == (target == Rebooted::no ? lost : restarting));
     poll_twice(undefined, DomainState::shut_off, DomainState::absent);
@@ -185,7 +185,7 @@ TEST_CASE("migration: its source crashed, and its remains vanished from a target
 // libvirt forgets how a VM ended when the host loses power.
 TEST_CASE("migration: ended on the target while nemuri did not reach it, then the host crashed") {
   for (const bool connected : {true, false}) {
-    Life life = to_be_restarted(resumed_one());
+    MigrationFixture life = to_be_restarted(resumed_one());
     life.on(CallEnded{connected ? reactor::Error{reactor::Errc::vanished, "no domain"} : kBroken});
     life.on(EndDisconnected{kTarget});
     life.target_rebooted = Rebooted::yes;
@@ -198,7 +198,7 @@ TEST_CASE("migration: saved, destroyed or crashed before its switch: ended, and 
   using enum ports::ShutoffReason;
   for (const ports::ShutoffReason ending :
        {saved, destroyed, crashed, ports::ShutoffReason::shut_down}) {
-    Life life = to_be_restarted(copying_one());
+    MigrationFixture life = to_be_restarted(copying_one());
     life.on(CallEnded{kBroken});
     for (int i = 0; i < 2; ++i) {
       life.after(life.settings.poll_interval, Tick{});
@@ -211,7 +211,7 @@ TEST_CASE("migration: saved, destroyed or crashed before its switch: ended, and 
 }
 
 TEST_CASE("migration: on neither end, but another host has it: it is there, and not lost") {
-  for (Life life : {copying_one(), switched_one(), resumed_one()}) {
+  for (MigrationFixture life : {copying_one(), switched_one(), resumed_one()}) {
     life = to_be_restarted(life);
     life.elsewhere.found_on = HostId{"h9"};
     life.on(CallEnded{kBroken});
@@ -223,7 +223,7 @@ TEST_CASE("migration: on neither end, but another host has it: it is there, and 
 
 // libvirt destroys an arrival only before it runs.
 TEST_CASE("migration: destroyed after it ran on its target: ended, and not started anew") {
-  Life life = to_be_restarted(resumed_one());
+  MigrationFixture life = to_be_restarted(resumed_one());
   life.on(EventReceived{kTarget, DomainEvent::destroyed});
   poll_twice(life, DomainState::paused_postcopy_failed, DomainState::absent);
   poll_twice(life, DomainState::shut_off, DomainState::absent);  // nemuri destroyed the remains
@@ -231,7 +231,7 @@ TEST_CASE("migration: destroyed after it ran on its target: ended, and not start
 }
 
 TEST_CASE("migration: broken, then destroyed on its target: not started anew") {
-  Life life = to_be_restarted(resumed_one());
+  MigrationFixture life = to_be_restarted(resumed_one());
   life.on(EventReceived{kTarget, DomainEvent::postcopy_failed_target});
   life.on(EventReceived{kTarget, DomainEvent::destroyed});
   poll_twice(life, DomainState::paused_postcopy_failed, DomainState::absent);
@@ -239,7 +239,7 @@ TEST_CASE("migration: broken, then destroyed on its target: not started anew") {
 }
 
 TEST_CASE("migration: on neither end, and somebody ended it on another host: not started anew") {
-  Life life = to_be_restarted(copying_one());
+  MigrationFixture life = to_be_restarted(copying_one());
   life.elsewhere.ended_on = HostId{"h9"};
   life.elsewhere.shutoff = ports::ShutoffReason::shut_down;
   life.on(CallEnded{kBroken});
@@ -250,7 +250,7 @@ TEST_CASE("migration: on neither end, and somebody ended it on another host: not
 
 TEST_CASE(
     "migration: ended on another host, and the part on the source has not failed yet: waits") {
-  Life life = to_be_restarted(switched_one());
+  MigrationFixture life = to_be_restarted(switched_one());
   life.elsewhere.ended_on = HostId{"h9"};
   life.elsewhere.shutoff = ports::ShutoffReason::shut_down;
   life.on(CallEnded{kBroken});
@@ -265,7 +265,7 @@ TEST_CASE(
 // Looks are all that is known of what happened while nobody listened.
 TEST_CASE("migration: ended at its target, and no event of it was heard: not started anew") {
   using ports::ShutoffReason;
-  const auto found = [](Life life, DomainState source, ShutoffReason at_target) {
+  const auto found = [](MigrationFixture life, DomainState source, ShutoffReason at_target) {
     for (int i = 0; i < 2; ++i) {
       life.after(life.settings.poll_interval, Tick{});
       life.on(Polled{kSource, source});
@@ -275,22 +275,23 @@ TEST_CASE("migration: ended at its target, and no event of it was heard: not sta
     }
     return life.phase();
   };
-  Life adopted;
+  MigrationFixture adopted;
   adopted.migration = Migration::adopted(plan(), Found::under_way, adopted.now);
   adopted = to_be_restarted(adopted);
   constexpr auto kHalf = DomainState::paused_postcopy_failed;
   CHECK(found(adopted, kHalf, ShutoffReason::shut_down) == ended);
   CHECK(found(adopted, kHalf, ShutoffReason::destroyed) == lost);      // by a person, or by libvirt
   CHECK(found(adopted, kHalf, ShutoffReason::unknown) == restarting);  // its host lost power
-  Life before_first_look = adopted;
+  MigrationFixture before_first_look = adopted;
   before_first_look.on(EventReceived{kTarget, DomainEvent::destroyed});
   CHECK(found(before_first_look, kHalf, ShutoffReason::destroyed) == lost);
   CHECK(found(adopted, DomainState::shut_off, ShutoffReason::shut_down) ==
         lost);  // the source lost power
-  Life moved = to_be_restarted(switched_one());
+  MigrationFixture moved = to_be_restarted(switched_one());
   moved.on(CallEnded{kBroken});
   CHECK(found(moved, DomainState::absent, ShutoffReason::unknown) == lost);
-  Life left = to_be_restarted(copying_one());  // somebody else has moved it to a third host
+  MigrationFixture left =
+      to_be_restarted(copying_one());  // somebody else has moved it to a third host
   left.on(CallEnded{kBroken});
   for (int i = 0; i < 2; ++i) {
     left.after(left.settings.poll_interval, Tick{});
@@ -306,7 +307,7 @@ TEST_CASE("migration: its owner ended the VM, and his start failed: not started 
   using enum DomainState;
   for (const auto& [end, domain_event] :
        {std::pair{kSource, DomainEvent::destroyed}, std::pair{kTarget, DomainEvent::shut_down}}) {
-    Life life = to_be_restarted(resumed_one());
+    MigrationFixture life = to_be_restarted(resumed_one());
     life.on(EventReceived{end, domain_event});
     life.on(CallEnded{kBroken});
     life.on(Polled{end, paused_migrating});  // this is how libvirt shows a VM that starts
@@ -323,7 +324,7 @@ TEST_CASE("migration: a copy vanished unheard: started anew only if its host has
     for (const auto& [rebooted, then] :
          {std::pair{Rebooted::yes, restarting}, std::pair{Rebooted::no, lost},
           std::pair{Rebooted::unknown, resumed}}) {
-      Life life = to_be_restarted(resumed_one());
+      MigrationFixture life = to_be_restarted(resumed_one());
       life.on(EndDisconnected{end});
       life.on(CallEnded{kBroken});
       for (int i = 0; i < 2; ++i) {
@@ -337,7 +338,7 @@ TEST_CASE("migration: a copy vanished unheard: started anew only if its host has
 }
 
 TEST_CASE("migration: it was complete, and later both hosts show no VM: not started anew") {
-  Life life = to_be_restarted(switched_one());
+  MigrationFixture life = to_be_restarted(switched_one());
   life.on(EndDisconnected{kTarget});
   life.on(EventReceived{kSource, DomainEvent::stopped_migrated});
   life.on(CallEnded{});
@@ -351,7 +352,7 @@ TEST_CASE("migration: it was complete, and later both hosts show no VM: not star
 TEST_CASE("migration: both hosts crashed: started anew only if it had left its source") {
   for (const bool left : {true, false})
     for (const bool heard_all : {true, false}) {
-      Life life = to_be_restarted(left ? switched_one() : copying_one());
+      MigrationFixture life = to_be_restarted(left ? switched_one() : copying_one());
       if (!heard_all) life.on(EndDisconnected{kTarget});
       life.on(CallEnded{kBroken});
       for (int i = 0; i < 2; ++i) {
@@ -365,19 +366,20 @@ TEST_CASE("migration: both hosts crashed: started anew only if it had left its s
 }
 
 TEST_CASE("migration: broken, and somebody destroys what is left of it: not started anew") {
-  const auto looks = [](Life& life, DomainState target, ports::ShutoffReason at_source) {
+  const auto looks = [](MigrationFixture& life, DomainState target,
+                        ports::ShutoffReason at_source) {
     for (int i = 0; i < 2; ++i) {
       life.after(life.settings.poll_interval, Tick{});
       life.on(Polled{kSource, DomainState::shut_off, false, at_source});
       life.on(Polled{kTarget, target, false, ports::ShutoffReason::unknown});
     }
   };
-  Life at_source = to_be_restarted(switched_one());
+  MigrationFixture at_source = to_be_restarted(switched_one());
   at_source.on(CallEnded{kBroken});
   looks(at_source, DomainState::absent, ports::ShutoffReason::destroyed);
   CHECK(at_source.phase() == lost);
   // The source loses power after this controller has found the migration.
-  Life at_target;
+  MigrationFixture at_target;
   at_target.migration = Migration::adopted(plan(), Found::under_way, at_target.now);
   at_target = to_be_restarted(at_target);
   at_target.look(DomainState::paused_postcopy, DomainState::running_postcopy);
@@ -388,11 +390,11 @@ TEST_CASE("migration: broken, and somebody destroys what is left of it: not star
 }
 
 TEST_CASE("migration: lost, and somebody ends what runs of it before nemuri does: not started") {
-  Life life = to_be_restarted(resumed_one());
+  MigrationFixture life = to_be_restarted(resumed_one());
   life.on(CallEnded{kBroken});
   poll_twice(life, DomainState::shut_off, DomainState::running_postcopy);
   REQUIRE(life.phase() == restarting);
-  Life unheard = life;  // its guest shuts down while libvirtd is dead
+  MigrationFixture unheard = life;  // its guest shuts down while libvirtd is dead
   unheard.on(Polled{kSource, DomainState::shut_off});
   unheard.on(Polled{kTarget, DomainState::shut_off, false, ports::ShutoffReason::shut_down});
   CHECK(unheard.phase() == ended);
@@ -405,7 +407,7 @@ TEST_CASE(
     "migration: broke, and its owner started the VM again on one host: over, and it is there") {
   for (const bool heard : {true, false})
     for (const End end : {kSource, kTarget}) {
-      Life life = stranded_one(resumed_one());
+      MigrationFixture life = stranded_one(resumed_one());
       const auto look = [&](DomainState source, DomainState target, std::int64_t run) {
         life.on(Polled{kSource, source, false, {}, end == kSource ? run : 1});
         life.on(Polled{kTarget, target, false, {}, end == kTarget ? run : 1});
@@ -423,7 +425,7 @@ TEST_CASE(
 // It ran on its target, so it was defined there. The source's libvirtd died before it could remove
 // its own definition.
 TEST_CASE("migration: ended and undefined on its target unseen: not started anew on its source") {
-  Life life = to_be_restarted(resumed_one());
+  MigrationFixture life = to_be_restarted(resumed_one());
   life.on(CallEnded{kBroken});
   poll_twice(life, DomainState::shut_off, DomainState::absent);
   CHECK(life.phase() == lost);
@@ -432,7 +434,7 @@ TEST_CASE("migration: ended and undefined on its target unseen: not started anew
 
 TEST_CASE(
     "migration: its owner moved it on from its target, and ended it there: not started anew") {
-  Life life = to_be_restarted(resumed_one());
+  MigrationFixture life = to_be_restarted(resumed_one());
   life.on(CallEnded{kBroken});
   for (int i = 0; i < 2; ++i) {
     life.after(life.settings.poll_interval, Tick{});
@@ -445,7 +447,7 @@ TEST_CASE(
 
 TEST_CASE("migration: the VM never ran on the target: an old definition there does not count") {
   for (const DomainState source : {DomainState::absent, DomainState::shut_off}) {
-    Life life = to_be_restarted(copying_one());
+    MigrationFixture life = to_be_restarted(copying_one());
     life.on(CallEnded{kBroken});
     poll_twice(life, source, DomainState::shut_off);
     REQUIRE(life.migration.over());
@@ -454,7 +456,7 @@ TEST_CASE("migration: the VM never ran on the target: an old definition there do
 }
 
 TEST_CASE("migration: only its source says that it arrived: an old definition does not count") {
-  Life life = switched_one();
+  MigrationFixture life = switched_one();
   life.on(EventReceived{kSource, DomainEvent::stopped_migrated});
   life.on(CallEnded{});
   for (int i = 0; i < 2; ++i) {

@@ -1,8 +1,8 @@
 // An attacker controls the source or the target of a migration, and lies about it.
-#include "tests/actors/migration_life.h"
+#include "tests/actors/migration_fixture.h"
 
 TEST_CASE("migration: only the source says that the VM is lost: the target is not blamed") {
-  const auto quarantines = [](Life life) {
+  const auto quarantines = [](MigrationFixture life) {
     life.on(CallEnded{kBroken});
     life.look(DomainState::paused_postcopy_failed, DomainState::absent);
     const auto outcome = life.look(DomainState::paused_postcopy_failed, DomainState::absent);
@@ -13,7 +13,7 @@ TEST_CASE("migration: only the source says that the VM is lost: the target is no
 }
 
 TEST_CASE("migration: started on the target: a start and a pause on the source do not pause it") {
-  Life life = copying_one();
+  MigrationFixture life = copying_one();
   life.on(EventReceived{kTarget, DomainEvent::started});
   for (const DomainEvent domain_event :
        {DomainEvent::started, DomainEvent::suspended, DomainEvent::destroyed})
@@ -25,7 +25,7 @@ TEST_CASE("migration: started on the target: a start and a pause on the source d
 
 TEST_CASE(
     "migration: only the target says that the VM has switched: the owner's pause still counts") {
-  Life life = copying_one();
+  MigrationFixture life = copying_one();
   life.on(EventReceived{kTarget, DomainEvent::resumed_postcopy});
   life.on(EventReceived{kSource, DomainEvent::suspended_migrating});
   CHECK(life.on(EventReceived{kSource, DomainEvent::suspended}).effects ==
@@ -37,7 +37,7 @@ TEST_CASE(
 
 // The owner has destroyed the VM on its source. libvirtd has restarted since, and forgot that.
 TEST_CASE("migration: only the target says that the VM has switched: it is not started again") {
-  Life life = to_be_restarted(copying_one());
+  MigrationFixture life = to_be_restarted(copying_one());
   SUBCASE("by an event") {
     life.on(EventReceived{kTarget, DomainEvent::resumed_postcopy});
     life.on(CallEnded{kBroken});
@@ -51,7 +51,7 @@ TEST_CASE("migration: only the target says that the VM has switched: it is not s
 }
 
 TEST_CASE("migration: lost, started and destroyed by its owner: the target cannot get it started") {
-  Life life = cleared_one();
+  MigrationFixture life = cleared_one();
   life.on(EventReceived{kSource, DomainEvent::started});
   life.on(EventReceived{kTarget, DomainEvent::resumed_postcopy});
   life.on(EventReceived{kSource, DomainEvent::destroyed});
@@ -63,7 +63,7 @@ TEST_CASE("migration: lost, started and destroyed by its owner: the target canno
 TEST_CASE("migration: a third host receives the VM: it ends only if the job may be another one") {
   const Polled leaves{
       .end = kSource, .state = DomainState::paused_postcopy, .job = true, .rest_on = HostId{"s2"}};
-  const auto ends = [](Life life, const std::vector<MigrationEvent>& events) {
+  const auto ends = [](MigrationFixture life, const std::vector<MigrationEvent>& events) {
     for (const MigrationEvent& event : events)
       life.on(event);
     return life.migration.taken_to() == HostId{"s2"};

@@ -1,9 +1,9 @@
 // During a migration, a host does not answer, or its events come late or twice.
-#include "tests/actors/migration_life.h"
+#include "tests/actors/migration_fixture.h"
 #include "tests/actors/snapshot.h"
 
 TEST_CASE("migration: on neither end, and another host is silent: not lost before it answers") {
-  Life life = resumed_one();
+  MigrationFixture life = resumed_one();
   life.elsewhere.unreachable = HostId{"h9"};
   life.on(CallEnded{kBroken});
   poll_twice(life, DomainState::absent, DomainState::absent);
@@ -17,7 +17,7 @@ TEST_CASE("migration: on neither end, and another host is silent: not lost befor
 }
 
 TEST_CASE("migration: nobody answers for long before its switch: says where all of it is") {
-  Life life = stranded_one(copying_one());
+  MigrationFixture life = stranded_one(copying_one());
   CHECK(life.migration.reason().code == ReasonCode::in_doubt);
   CHECK(life.migration.reason().about == "wh1");
   CHECK(stranded_one(switched_one()).migration.reason().code == ReasonCode::broken_in_postcopy);
@@ -25,7 +25,7 @@ TEST_CASE("migration: nobody answers for long before its switch: says where all 
 
 TEST_CASE("migration: nobody answered for long, and it has gone on copying: so does its record") {
   for (const auto whole : {DomainState::running, DomainState::running_migrated}) {
-    Life life = stranded_one(copying_one());
+    MigrationFixture life = stranded_one(copying_one());
     life.on(Polled{kSource, whole, true});
     life.on(Polled{kTarget, DomainState::paused_migrating});
     CHECK(life.phase() == copying);
@@ -36,7 +36,7 @@ TEST_CASE("migration: nobody answered for long, and it has gone on copying: so d
 
 TEST_CASE("migration: its last words come twice, and in any order: complete, once") {
   for (const bool source_first : {false, true}) {
-    Life life = resumed_one();
+    MigrationFixture life = resumed_one();
     life.on(Counted{});
     int completed = 0;
     for (int i = 0; i < 4; ++i) {
@@ -51,7 +51,7 @@ TEST_CASE("migration: its last words come twice, and in any order: complete, onc
 }
 
 TEST_CASE("migration: words that come late do not undo what was heard since") {
-  Life life = resumed_one();
+  MigrationFixture life = resumed_one();
   for (const DomainEvent late : {DomainEvent::suspended_migrating, DomainEvent::suspended_postcopy})
     CHECK(life.on(EventReceived{kSource, late}).changes.empty());
   CHECK(life.on(EventReceived{kTarget, DomainEvent::arriving}).changes.empty());
@@ -62,7 +62,7 @@ TEST_CASE("migration: words that come late do not undo what was heard since") {
 TEST_CASE("migration: a word on an earlier VM of its name: looked at, and nothing comes of it") {
   for (const DomainEvent old :
        {DomainEvent::stopped, DomainEvent::shut_down, DomainEvent::destroyed}) {
-    Life life = to_be_restarted(copying_one());
+    MigrationFixture life = to_be_restarted(copying_one());
     life.on(EventReceived{kSource, old});
     CHECK(life.on(Tick{}).effects == kPolls);
     life.on(Polled{kSource, DomainState::running, true});
@@ -78,7 +78,7 @@ TEST_CASE("migration: a word on an earlier VM of its name: looked at, and nothin
 TEST_CASE(
     "migration: all of it has come, and its guest ends before the source says its last word") {
   for (const DomainEvent domain_event : {DomainEvent::shut_down, DomainEvent::destroyed}) {
-    Life life = to_be_restarted(resumed_one());
+    MigrationFixture life = to_be_restarted(resumed_one());
     life.on(EventReceived{kTarget, DomainEvent::resumed_migrated});
     life.on(EventReceived{kTarget, domain_event});
     life.on(EventReceived{kSource, DomainEvent::stopped_migrated});

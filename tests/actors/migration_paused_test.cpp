@@ -1,12 +1,12 @@
 // The owner pauses the VM while nemuri migrates it.
-#include "tests/actors/migration_life.h"
+#include "tests/actors/migration_fixture.h"
 
 // libvirt lets it run again at either end.
 TEST_CASE("migration: its owner pauses it on its way: given up, and paused where it ends") {
   const auto has = [](const MigrationOutcome& outcome, MigrationEffect effect) {
     return std::ranges::count(outcome.effects, effect) == 1;
   };
-  Life life = copying_one();
+  MigrationFixture life = copying_one();
   life.on(EventReceived{kSource, DomainEvent::suspended_migrating});  // libvirt says both
   CHECK(has(life.on(EventReceived{kSource, DomainEvent::suspended}), MigrationEffect::abort));
   SUBCASE("in time") {
@@ -47,7 +47,7 @@ TEST_CASE("migration: its owner pauses it on its way: given up, and paused where
 }
 
 TEST_CASE("migration: paused by its owner, and its call failed: it stays as it is") {
-  Life life = copying_one();
+  MigrationFixture life = copying_one();
   life.on(CallEnded{kBroken});
   life.look(DomainState::paused, DomainState::absent);
   CHECK(life.phase() == failed);
@@ -55,7 +55,7 @@ TEST_CASE("migration: paused by its owner, and its call failed: it stays as it i
 
 // libvirt pauses a VM to save it, but its owner wants it to run.
 TEST_CASE("migration: its owner saves it, and restores it on the target: not paused there") {
-  Life life = copying_one();
+  MigrationFixture life = copying_one();
   life.on(CallEnded{kBroken});
   life.on(EventReceived{kSource, DomainEvent::suspended});
   life.on(EventReceived{kSource, DomainEvent::saved});
@@ -71,7 +71,7 @@ TEST_CASE("migration: its owner saves it, and restores it on the target: not pau
 
 TEST_CASE("migration: lost while its owner had paused it: not started anew") {
   for (const bool heard : {true, false}) {
-    Life life = to_be_restarted(copying_one());
+    MigrationFixture life = to_be_restarted(copying_one());
     if (heard) life.on(EventReceived{kSource, DomainEvent::suspended});
     life.on(CallEnded{kBroken});
     if (!heard) life.on(Polled{kSource, DomainState::paused});
@@ -83,7 +83,7 @@ TEST_CASE("migration: lost while its owner had paused it: not started anew") {
 
 TEST_CASE("migration: its owner pauses it on the target, which then crashes: not started anew") {
   for (const bool resumes : {false, true}) {
-    Life life = to_be_restarted(resumed_one());
+    MigrationFixture life = to_be_restarted(resumed_one());
     life.on(CallEnded{kBroken});
     life.on(EventReceived{kTarget, DomainEvent::suspended});
     if (resumes) life.on(EventReceived{kTarget, DomainEvent::resumed});
@@ -93,7 +93,7 @@ TEST_CASE("migration: its owner pauses it on the target, which then crashes: not
 }
 
 TEST_CASE("migration: it stops, perhaps for its owner, and its source crashes: not started anew") {
-  Life life = to_be_restarted(copying_one());
+  MigrationFixture life = to_be_restarted(copying_one());
   life.on(EventReceived{kSource, DomainEvent::suspended_migrating});
   life.on(CallEnded{kBroken});
   poll_twice(life, DomainState::shut_off, DomainState::absent);

@@ -1,16 +1,16 @@
 // `on_lost: restart`: what may happen while nemuri destroys the remains of a lost VM and starts it.
-#include "tests/actors/migration_life.h"
+#include "tests/actors/migration_fixture.h"
 
 TEST_CASE(
     "migration: being cleared away, and somebody started the VM elsewhere: not started again") {
-  Life life = cleared_one();
+  MigrationFixture life = cleared_one();
   life.elsewhere.found_on = HostId{"h9"};
   life.look(DomainState::shut_off, DomainState::absent);
   CHECK(life.phase() == ended);
 }
 
 TEST_CASE("migration: started anew, and then its guest shuts down: not started again") {
-  Life life = cleared_one();
+  MigrationFixture life = cleared_one();
   life.look(DomainState::shut_off, DomainState::absent);
   life.on(EventReceived{kSource, DomainEvent::started});
   life.on(EventReceived{kSource, DomainEvent::shut_down});
@@ -19,7 +19,7 @@ TEST_CASE("migration: started anew, and then its guest shuts down: not started a
 }
 
 TEST_CASE("migration: cleared away: what the controller could not order does not count") {
-  Life life = cleared_one();
+  MigrationFixture life = cleared_one();
   life.after(10s, Tick{});
   for (int i = 0; i < 20; ++i) {
     for (int part = 0; part < 2; ++part)  // each part of it says so
@@ -33,7 +33,7 @@ TEST_CASE("migration: cleared away: what the controller could not order does not
 }
 
 TEST_CASE("migration: cleared away, and then its owner undefined it: not started") {
-  Life life = cleared_one();
+  MigrationFixture life = cleared_one();
   life.look(DomainState::shut_off, DomainState::absent);
   life.after(10s, Tick{});
   CHECK(life.look(DomainState::absent, DomainState::absent).effects.empty());
@@ -41,7 +41,7 @@ TEST_CASE("migration: cleared away, and then its owner undefined it: not started
 }
 
 TEST_CASE("migration: cleared away, then started and destroyed on the target: not started anew") {
-  Life life = cleared_one();
+  MigrationFixture life = cleared_one();
   life.on(EventReceived{kTarget,
                         DomainEvent::postcopy_failed_target});  // the old copy no longer runs there
   life.on(EventReceived{kTarget, DomainEvent::started});
@@ -51,7 +51,7 @@ TEST_CASE("migration: cleared away, then started and destroyed on the target: no
 }
 
 TEST_CASE("migration: cleared away, and the storage keeps a lock for 200 s: started after that") {
-  Life life = cleared_one();
+  MigrationFixture life = cleared_one();
   life.look(DomainState::shut_off, DomainState::absent);
   for (int i = 0; i < 10; ++i) {
     life.on(ActFailed{ports::DomainAct::start, "locked", reactor::Errc::locked});
@@ -64,7 +64,7 @@ TEST_CASE("migration: cleared away, and the storage keeps a lock for 200 s: star
 }
 
 TEST_CASE("migration: cleared away, and it can't be started: lost, and why") {
-  Life life = cleared_one();
+  MigrationFixture life = cleared_one();
   for (int i = 0; i < 6; ++i) {
     life.after(10s, Tick{});
     life.look(DomainState::shut_off, DomainState::absent);
@@ -75,7 +75,7 @@ TEST_CASE("migration: cleared away, and it can't be started: lost, and why") {
 }
 
 TEST_CASE("migration: started anew, and it takes its time to come up: not destroyed again") {
-  Life life = cleared_one();
+  MigrationFixture life = cleared_one();
   life.after(10s, Tick{});
   life.look(DomainState::shut_off, DomainState::absent);
   life.after(10s, Tick{});
@@ -88,7 +88,7 @@ TEST_CASE("migration: started anew, and it takes its time to come up: not destro
 
 TEST_CASE("migration: started anew, and its owner already migrates it: nothing is destroyed") {
   using enum DomainState;
-  const auto lets_be = [](Life life, DomainState source, DomainState target) {
+  const auto lets_be = [](MigrationFixture life, DomainState source, DomainState target) {
     life.after(10s, Tick{});
     life.on(Polled{kSource, source, !is_gone(source)});
     return life.on(Polled{kTarget, target, !is_gone(target)}).effects.empty() &&
@@ -99,7 +99,7 @@ TEST_CASE("migration: started anew, and its owner already migrates it: nothing i
   CHECK(lets_be(cleared_one(), running_postcopy, paused_postcopy));
   CHECK(lets_be(cleared_one(), shut_off, paused_postcopy));
   CHECK(lets_be(cleared_one(), shut_off, paused_migrating));  // the target had no remains
-  Life started = cleared_one();
+  MigrationFixture started = cleared_one();
   started.after(10s, Tick{});
   started.look(shut_off, absent);
   CHECK(lets_be(started, paused_postcopy, absent));
@@ -107,7 +107,7 @@ TEST_CASE("migration: started anew, and its owner already migrates it: nothing i
 }
 
 TEST_CASE("migration: started anew, and its host crashes at once: started once more") {
-  Life life = cleared_one();
+  MigrationFixture life = cleared_one();
   life.after(10s, Tick{});
   life.look(DomainState::shut_off, DomainState::absent);
   life.on(EndDisconnected{kSource});
@@ -119,7 +119,7 @@ TEST_CASE("migration: cleared away, and destroyed while its host was not connect
   using ports::ShutoffReason;
   for (const End end : {kSource, kTarget})
     for (const bool disconnected : {false, true}) {
-      Life life = cleared_one();
+      MigrationFixture life = cleared_one();
       life.look(DomainState::paused_postcopy_failed, DomainState::absent);
       life.on(Destroyed{});
       life.after(1s, Tick{});
@@ -133,19 +133,19 @@ TEST_CASE("migration: cleared away, and destroyed while its host was not connect
 }
 
 TEST_CASE("migration: the remains are destroyed: started again only if nemuri's call did it") {
-  const auto finds_them_destroyed = [](Life& life) {
+  const auto finds_them_destroyed = [](MigrationFixture& life) {
     life.on(Polled{kSource, DomainState::shut_off, false, ports::ShutoffReason::destroyed});
     return life.on(Polled{kTarget, DomainState::absent}).effects;
   };
-  Life early = unchecked_one();  // Redis does not answer, so nemuri has not asked yet
+  MigrationFixture early = unchecked_one();  // Redis does not answer, so nemuri has not asked yet
   CHECK(finds_them_destroyed(early).empty());
   CHECK(early.phase() == lost);
 
-  Life asked = cleared_one();
+  MigrationFixture asked = cleared_one();
   asked.look(DomainState::paused_postcopy_failed, DomainState::absent);
   CHECK(finds_them_destroyed(asked).empty());
   CHECK(asked.phase() == restarting);
-  Life late = asked;
+  MigrationFixture late = asked;
   late.on(ActFailed{ports::DomainAct::destroy, "domain is not running"});
   late.after(1s, Tick{});
   CHECK(finds_them_destroyed(late).empty());
@@ -157,11 +157,11 @@ TEST_CASE("migration: the remains are destroyed: started again only if nemuri's 
 }
 
 TEST_CASE("migration: a destroy that fails also delays the owner's commands, so nemuri waits") {
-  const auto finds_them_crashed = [](Life& life) {
+  const auto finds_them_crashed = [](MigrationFixture& life) {
     life.on(Polled{kSource, DomainState::shut_off, false, ports::ShutoffReason::crashed});
     return life.on(Polled{kTarget, DomainState::absent}).effects;
   };
-  Life life = cleared_one();
+  MigrationFixture life = cleared_one();
   life.look(DomainState::paused_postcopy_failed, DomainState::absent);
   life.on(ActFailed{ports::DomainAct::destroy, "domain is not running"});
   CHECK(finds_them_crashed(life).empty());
@@ -170,7 +170,7 @@ TEST_CASE("migration: a destroy that fails also delays the owner's commands, so 
 }
 
 TEST_CASE("migration: cleared away, and its owner starts it on the target: the remains go") {
-  Life life = cleared_one();
+  MigrationFixture life = cleared_one();
   CHECK(life.look(DomainState::paused_postcopy_failed, DomainState::paused_migrating).effects ==
         std::vector{MigrationEffect::destroy_at_source});
   life.look(DomainState::running, DomainState::running);  // nemuri was a moment too late
@@ -178,6 +178,6 @@ TEST_CASE("migration: cleared away, and its owner starts it on the target: the r
 }
 
 TEST_CASE("migration: cleared away, and its owner is starting it: not destroyed") {
-  Life life = cleared_one();
+  MigrationFixture life = cleared_one();
   CHECK(life.look(DomainState::paused_migrating, DomainState::absent).effects.empty());
 }

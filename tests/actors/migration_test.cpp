@@ -5,18 +5,18 @@
 #include <nlohmann/json.hpp>
 
 #include "tests/actors/dice.h"
-#include "tests/actors/migration_life.h"
+#include "tests/actors/migration_fixture.h"
 #include "tests/actors/snapshot.h"
 
 TEST_CASE("migration: begins: its definition is kept first, the call follows") {
-  Life life;
+  MigrationFixture life;
   CHECK(life.on(Begin{}).effects == std::vector{MigrationEffect::save_definition});
   CHECK(life.on(DefinitionSaved{}).effects == std::vector{MigrationEffect::call});
   CHECK(life.phase() == copying);
 }
 
 TEST_CASE("migration: its definition can't be kept: it stays, and libvirt is not called") {
-  Life life;
+  MigrationFixture life;
   life.on(Begin{});
   CHECK(life.on(DefinitionSaved{"no space"}).effects.empty());
   CHECK(life.phase() == failed);
@@ -25,7 +25,7 @@ TEST_CASE("migration: its definition can't be kept: it stays, and libvirt is not
 
 TEST_CASE(
     "migration: postcopy as libvirt.md saw it: switched, resumed, complete, with its downtime") {
-  Life life = resumed_one();
+  MigrationFixture life = resumed_one();
   life.after(2s, EventReceived{kTarget, DomainEvent::resumed_migrated});
   life.on(EventReceived{kSource, DomainEvent::stopped_migrated});
   CHECK(life.phase() == resumed);
@@ -37,7 +37,7 @@ TEST_CASE(
 }
 
 TEST_CASE("migration: precopy: complete from copying") {
-  Life life = copying_one();
+  MigrationFixture life = copying_one();
   life.on(EventReceived{kSource, DomainEvent::suspended_migrating});
   life.after(280ms, EventReceived{kTarget, DomainEvent::resumed_migrated});
   life.on(EventReceived{kSource, DomainEvent::stopped_migrated});
@@ -53,7 +53,7 @@ TEST_CASE("migration: precopy: complete from copying") {
 }
 
 TEST_CASE("migration: the source's last word is lost: a look a second later finds it complete") {
-  Life life = resumed_one();
+  MigrationFixture life = resumed_one();
   life.on(EventReceived{kTarget, DomainEvent::resumed_migrated});
   CHECK(life.after(900ms, Tick{}).effects.empty());
   CHECK(life.after(100ms, Tick{}).effects == kPolls);
@@ -62,7 +62,7 @@ TEST_CASE("migration: the source's last word is lost: a look a second later find
 }
 
 TEST_CASE("migration: found at its target before the events came: they are waited for") {
-  Life life = resumed_one();
+  MigrationFixture life = resumed_one();
   life.on(CallEnded{});
   life.look(DomainState::absent, DomainState::running_migrated);
   CHECK(life.phase() == resumed);
@@ -73,7 +73,7 @@ TEST_CASE("migration: found at its target before the events came: they are waite
 }
 
 TEST_CASE("migration: the call ends before the source's last events: the statistics still count") {
-  Life life = resumed_one();
+  MigrationFixture life = resumed_one();
   life.on(EventReceived{kTarget, DomainEvent::resumed_migrated});
   life.on(CallEnded{});
   life.on(EventReceived{kSource, DomainEvent::stopped_migrated});
@@ -82,14 +82,14 @@ TEST_CASE("migration: the call ends before the source's last events: the statist
 }
 
 TEST_CASE("migration: libvirt refuses: it stays, at once") {
-  Life life = copying_one();
+  MigrationFixture life = copying_one();
   life.on(CallEnded{reactor::Error{reactor::Errc::refused, "unsafe migration"}});
   CHECK(life.phase() == failed);
   CHECK(life.migration.reason().detail == "unsafe migration");
 }
 
 TEST_CASE("migration: the call's error is not the truth: both ends are looked at") {
-  Life life = resumed_one();
+  MigrationFixture life = resumed_one();
   CHECK(life.on(CallEnded{kBroken}).changes.empty());
   CHECK(life.on(Tick{}).effects == kPolls);
   life.look(DomainState::paused_postcopy_failed, DomainState::running_postcopy);
@@ -100,7 +100,7 @@ TEST_CASE("migration: the call's error is not the truth: both ends are looked at
 }
 
 TEST_CASE("migration: found on its source only: stayed once the call is over, not before") {
-  Life life = copying_one();
+  MigrationFixture life = copying_one();
   life.on(EndDisconnected{kTarget});
   life.look(DomainState::running, DomainState::absent);
   CHECK(life.phase() == copying);
@@ -116,14 +116,15 @@ TEST_CASE("migration: no end has the whole of it, and a second look agrees: lost
       {DomainState::absent, DomainState::running_postcopy},
       {DomainState::paused_postcopy_failed, DomainState::absent}};
   for (const auto& [source, target] : halves)
-    for (Life life : {copying_one(), switched_one(), resumed_one(), stranded_one(resumed_one())}) {
+    for (MigrationFixture life :
+         {copying_one(), switched_one(), resumed_one(), stranded_one(resumed_one())}) {
       life.on(CallEnded{kBroken});
       life.look(source, target);
       CHECK(life.phase() != lost);
       life.look(source, target);
       CHECK(life.phase() == lost);
     }
-  Life early;
+  MigrationFixture early;
   early.on(Begin{});
   early.look(DomainState::absent, DomainState::absent);
   CHECK(early.after(1s, Tick{}).effects == kPolls);
@@ -132,7 +133,7 @@ TEST_CASE("migration: no end has the whole of it, and a second look agrees: lost
 }
 
 TEST_CASE("migration: the source went while the target was looked at: no verdict of two moments") {
-  Life life = resumed_one();
+  MigrationFixture life = resumed_one();
   life.on(CallEnded{kBroken});
   life.on(Polled{kTarget, DomainState::running_postcopy});
   life.on(Polled{kSource, DomainState::absent});
@@ -142,7 +143,7 @@ TEST_CASE("migration: the source went while the target was looked at: no verdict
 }
 
 TEST_CASE("migration: an answer got lost: while its source has a job it has not stayed") {
-  Life life = copying_one();
+  MigrationFixture life = copying_one();
   life.on(CallEnded{kBroken});
   for (int i = 0; i < 100; ++i) {
     life.after(1s, Tick{});
@@ -155,7 +156,7 @@ TEST_CASE("migration: an answer got lost: while its source has a job it has not 
 }
 
 TEST_CASE("migration: one end does not answer: no verdict") {
-  Life life = resumed_one();
+  MigrationFixture life = resumed_one();
   life.on(CallEnded{kBroken});
   life.on(Polled{kSource, DomainState::absent});
   life.on(Polled{kTarget, std::nullopt});
@@ -163,7 +164,7 @@ TEST_CASE("migration: one end does not answer: no verdict") {
 }
 
 TEST_CASE("migration: a look after a doubt joins no older look") {
-  Life life = resumed_one();
+  MigrationFixture life = resumed_one();
   life.on(Polled{kSource, DomainState::absent});
   life.on(CallEnded{kBroken});
   life.on(Tick{});
@@ -172,7 +173,7 @@ TEST_CASE("migration: a look after a doubt joins no older look") {
 }
 
 TEST_CASE("migration: in doubt, but both ends say that it goes its way: never stranded") {
-  Life life = switched_one();
+  MigrationFixture life = switched_one();
   life.on(EndDisconnected{kSource});
   for (int second = 0; second < 600; ++second) {
     CHECK(life.after(1s, Tick{}).effects == kPolls);
@@ -183,7 +184,7 @@ TEST_CASE("migration: in doubt, but both ends say that it goes its way: never st
 
 TEST_CASE(
     "migration: switched, and its target does not let it run: stranded, so that people hear") {
-  Life life = switched_one();
+  MigrationFixture life = switched_one();
   life.on(EndDisconnected{kTarget});
   for (int s = 0; s < 70 && life.phase() == switched; ++s) {
     life.after(1s, Tick{});
@@ -197,7 +198,7 @@ TEST_CASE(
 }
 
 TEST_CASE("migration: phases that went by unheard are found by a look") {
-  Life life = copying_one();
+  MigrationFixture life = copying_one();
   life.on(EndDisconnected{kSource});
   life.look(DomainState::paused_postcopy, DomainState::paused_migrating);
   CHECK(life.phase() == switched);
@@ -206,7 +207,7 @@ TEST_CASE("migration: phases that went by unheard are found by a look") {
 }
 
 TEST_CASE("migration: precopy too long: aborted, and again; what comes of it is looked at") {
-  Life life = copying_one();
+  MigrationFixture life = copying_one();
   life.migration = Migration{[] {
     MigrationPlan precopy = plan();
     precopy.mode = ports::MigrationMode::precopy;
@@ -226,7 +227,7 @@ TEST_CASE("migration: precopy too long: aborted, and again; what comes of it is 
 
 TEST_CASE(
     "migration: precopy too long, a postcopy then: switched, asked for until it has, told once") {
-  Life life;
+  MigrationFixture life;
   life.migration = Migration{[] {
     MigrationPlan precopy = plan();
     precopy.mode = ports::MigrationMode::precopy_then_postcopy;
@@ -248,7 +249,7 @@ TEST_CASE(
 }
 
 TEST_CASE("migration: postcopy: if the switch does not come, the tail says so once") {
-  Life life = copying_one();
+  MigrationFixture life = copying_one();
   CHECK(life.after(59s, Tick{}).changes.empty());
   const auto late = life.after(1s, Tick{});
   REQUIRE(late.changes.size() == 1);
@@ -258,27 +259,27 @@ TEST_CASE("migration: postcopy: if the switch does not come, the tail says so on
 }
 
 TEST_CASE("migration: the target is silent, and then libvirt refuses: the VM stays") {
-  Life life = copying_one();
+  MigrationFixture life = copying_one();
   life.on(EndDisconnected{kTarget});
   life.after(70s, Tick{});
   REQUIRE(life.phase() == stranded);
-  Life resumed_there = life;
+  MigrationFixture resumed_there = life;
   resumed_there.on(EventReceived{kTarget, DomainEvent::resumed_postcopy});
-  for (Life* each : {&life, &resumed_there})
+  for (MigrationFixture* each : {&life, &resumed_there})
     each->on(CallEnded{reactor::Error{reactor::Errc::refused, "no answer"}});
   CHECK(life.phase() == failed);
   CHECK(resumed_there.phase() == stranded);
 }
 
 TEST_CASE("migration: postcopy: never aborted") {
-  Life life = resumed_one();
+  MigrationFixture life = resumed_one();
   CHECK(life.after(24h, Tick{}).effects.empty());
   CHECK(life.phase() == resumed);
 }
 
 TEST_CASE("migration: adopted: begins in doubt and finds out where it stands") {
   const Instant now{1h};
-  Life life;
+  MigrationFixture life;
   life.migration = Migration::adopted(plan(), Found::under_way, now);
   CHECK(life.on(Tick{}).effects == kPolls);
   life.look(DomainState::paused_postcopy, DomainState::running_postcopy);
@@ -289,7 +290,7 @@ TEST_CASE("migration: adopted: begins in doubt and finds out where it stands") {
 }
 
 TEST_CASE("migration: adopted: switched, and its target does not answer: not aborted") {
-  Life life;
+  MigrationFixture life;
   life.settings.precopy_timeout_per_gib = 5s;
   life.migration = Migration::adopted(plan(), Found::under_way, life.now);
   life.on(Polled{kSource, DomainState::paused_postcopy, true});
@@ -301,7 +302,7 @@ TEST_CASE("migration: adopted: switched, and its target does not answer: not abo
 }
 
 TEST_CASE("migration: adopted: as long as libvirt has a job for it, it only takes its time") {
-  Life life;
+  MigrationFixture life;
   life.migration = Migration::adopted(plan(), Found::under_way, life.now);
   for (int i = 0; i < 100; ++i) {
     life.after(1s, Tick{});
@@ -316,7 +317,7 @@ TEST_CASE("migration: adopted: as long as libvirt has a job for it, it only take
 }
 
 TEST_CASE("migration: adopted: a half that is left over at its target, and no job: stranded") {
-  Life life;
+  MigrationFixture life;
   life.migration = Migration::adopted(plan(), Found::under_way, life.now);
   for (int i = 0; i < 61; ++i) {
     life.after(1s, Tick{});
@@ -326,7 +327,7 @@ TEST_CASE("migration: adopted: a half that is left over at its target, and no jo
 }
 
 TEST_CASE("migration: QEMU hangs in the switch, and libvirt says nothing: an operator is told") {
-  Life life = switched_one();
+  MigrationFixture life = switched_one();
   for (int second = 0; second < 600; ++second) {
     if (life.after(1s, Tick{}).effects != kPolls) continue;
     life.on(Polled{kSource, DomainState::paused_postcopy, true});
@@ -338,7 +339,7 @@ TEST_CASE("migration: QEMU hangs in the switch, and libvirt says nothing: an ope
 
 TEST_CASE("migration: adopted: where postcopies are the rule it is switched, tried for a while") {
   for (const auto mode : {ports::MigrationMode::postcopy, ports::MigrationMode::precopy}) {
-    Life life;
+    MigrationFixture life;
     life.settings.mode = mode;
     life.migration = Migration::adopted(plan(), Found::under_way, life.now);
     std::ptrdiff_t switches = 0;
@@ -354,7 +355,7 @@ TEST_CASE("migration: adopted: where postcopies are the rule it is switched, tri
 
 TEST_CASE(
     "migration: adopted precopy: if the VM stops, the driver is asked at once who paused it") {
-  Life life;
+  MigrationFixture life;
   life.settings.mode = ports::MigrationMode::precopy;
   life.migration = Migration::adopted(plan(), Found::under_way, life.now);
   life.on(Tick{});
@@ -366,7 +367,7 @@ TEST_CASE(
 }
 
 TEST_CASE("migration: adopted: it had broken already: not switched once more, stranded in time") {
-  Life life;
+  MigrationFixture life;
   life.migration = Migration::adopted(plan(), Found::under_way, life.now);
   for (int second = 0; second < 2; ++second) {
     CHECK(life.after(1s, Tick{}).effects == kPolls);
@@ -379,14 +380,14 @@ TEST_CASE("migration: adopted: it had broken already: not switched once more, st
 }
 
 TEST_CASE("migration: adopted: one that can't be switched has the limit of a precopy") {
-  Life life;
+  MigrationFixture life;
   life.migration = Migration::adopted(plan(), Found::under_way, life.now);
   const auto effects = life.after(life.settings.precopy_timeout_per_gib * 2, Tick{}).effects;
   CHECK(std::ranges::count(effects, MigrationEffect::abort) == 1);
 }
 
 TEST_CASE("migration: over: nothing changes it any more") {
-  Life life = copying_one();
+  MigrationFixture life = copying_one();
   life.on(CallEnded{reactor::Error{reactor::Errc::busy, "full"}});
   REQUIRE(life.migration.over());
   CHECK(life.look(DomainState::absent, DomainState::running).changes.empty());
@@ -440,8 +441,8 @@ MigrationEvent any_event(Dice& dice, bool shuts_down) {
   }
 }
 
-Life any_life(Dice& dice) {
-  Life life;
+MigrationFixture any_life(Dice& dice) {
+  MigrationFixture life;
   MigrationPlan any = plan();
   any.mode = static_cast<ports::MigrationMode>(dice.roll(4));
   life.settings.on_lost = static_cast<OnLost>(dice.roll(2));
@@ -458,9 +459,9 @@ Life any_life(Dice& dice) {
 TEST_CASE("migration: snapshot: from any of them the rest of the run comes out the same") {
   for (std::uint64_t seed = 0; seed < 60; ++seed) {
     Dice dice{seed};
-    Life live = any_life(dice);
+    MigrationFixture live = any_life(dice);
     for (int i = 0; i < 60; ++i) {
-      Life again = live;
+      MigrationFixture again = live;
       again.migration = restored(live.migration);
       const Duration step{dice.roll(20'000)};
       const MigrationEvent event = any_event(dice, true);

@@ -1,14 +1,14 @@
 // A VM that libvirt lets run at both ends of its migration (libvirt.md has no such run; a soak
 // found it).
-#include "tests/actors/migration_life.h"
+#include "tests/actors/migration_fixture.h"
 
 namespace {
 
 constexpr auto kWhole = DomainState::running, kCame = DomainState::running_migrated;
 
 /// Both ends run it, and the call came back with an error.
-Life twice() {
-  Life life = copying_one();
+MigrationFixture twice() {
+  MigrationFixture life = copying_one();
   life.on(EventReceived{kTarget, DomainEvent::arriving});
   life.on(CallEnded{kBroken});
   life.look(kWhole, kCame);
@@ -20,7 +20,7 @@ Life twice() {
 
 TEST_CASE(
     "migration: whole at both ends, and a second look agrees: told, the target's is suspended") {
-  Life life = twice();
+  MigrationFixture life = twice();
   CHECK(life.on(Tick{}).effects == kPolls);
   const auto outcome = life.look(kWhole, kCame);
   CHECK(outcome.effects == std::vector{MigrationEffect::suspend_target});
@@ -30,7 +30,7 @@ TEST_CASE(
 }
 
 TEST_CASE("migration: whole at both ends: looked at until a person has decided, and told once") {
-  Life life = twice();
+  MigrationFixture life = twice();
   life.look(kWhole, kCame);
   for (int i = 0; i < 100; ++i) {
     CHECK(life.after(10s, Tick{}).changes.empty());
@@ -42,7 +42,7 @@ TEST_CASE("migration: whole at both ends: looked at until a person has decided, 
 }
 
 TEST_CASE("migration: whole at both ends: the target's is kept, if that is what a person wants") {
-  Life life = twice();
+  MigrationFixture life = twice();
   life.look(kWhole, kCame);
   life.look(kWhole, DomainState::paused);
   CHECK(life.look(kWhole, kWhole).effects.empty());         // he knows why
@@ -53,19 +53,19 @@ TEST_CASE("migration: whole at both ends: the target's is kept, if that is what 
 }
 
 TEST_CASE("migration: whole at both ends: suspended again as long as it was not seen suspended") {
-  Life life = twice();
+  MigrationFixture life = twice();
   life.look(kWhole, kCame);
   CHECK(life.on(Polled{kTarget, kCame}).effects == std::vector{MigrationEffect::suspend_target});
 }
 
 TEST_CASE("migration: whole at both ends for a moment: it came while its source was looked at") {
-  Life life = twice();
+  MigrationFixture life = twice();
   life.found_at_target();
   CHECK(life.phase() == complete);
 }
 
 TEST_CASE("migration: its source has a job: it is on its way, whatever the target says") {
-  Life life = copying_one();
+  MigrationFixture life = copying_one();
   for (int i = 0; i < 3; ++i) {
     life.on(Polled{kSource, kWhole, true});
     CHECK(life.on(Polled{kTarget, kCame}).effects.empty());
@@ -74,7 +74,7 @@ TEST_CASE("migration: its source has a job: it is on its way, whatever the targe
 }
 
 TEST_CASE("migration: whole at both ends before it has begun") {
-  Life life;
+  MigrationFixture life;
   life.on(Begin{});
   life.on(EndDisconnected{kTarget});
   for (int i = 0; i < 2; ++i)
@@ -84,7 +84,7 @@ TEST_CASE("migration: whole at both ends before it has begun") {
 
 TEST_CASE("migration: the VM on its target was booted while nemuri did not watch: not suspended") {
   for (const DomainState there : {kWhole, DomainState::paused}) {
-    Life life = copying_one();
+    MigrationFixture life = copying_one();
     life.on(EndDisconnected{kTarget});
     life.on(CallEnded{kBroken});
     life.look(kWhole, there);
@@ -94,7 +94,7 @@ TEST_CASE("migration: the VM on its target was booted while nemuri did not watch
 }
 
 TEST_CASE("migration: its source claims a pause and an arrival, but nothing came: not suspended") {
-  Life life = copying_one();
+  MigrationFixture life = copying_one();
   life.on(EventReceived{kSource, DomainEvent::suspended});
   life.on(CallEnded{kBroken});
   life.look(DomainState::absent, kCame);
@@ -103,10 +103,11 @@ TEST_CASE("migration: its source claims a pause and an arrival, but nothing came
 }
 
 TEST_CASE("migration: whole at both ends, but not by our precopy: no copy is suspended") {
-  Life started = copying_one();
+  MigrationFixture started = copying_one();
   started.on(EventReceived{kTarget, DomainEvent::started});
-  const Life nothing_came = copying_one();  // a lying source; the target has always run the VM
-  for (Life life : {resumed_one(), started, nothing_came}) {
+  const MigrationFixture nothing_came =
+      copying_one();  // a lying source; the target has always run the VM
+  for (MigrationFixture life : {resumed_one(), started, nothing_came}) {
     life.on(CallEnded{kBroken});
     life.look(kWhole, kCame);
     CHECK(life.look(kWhole, kCame).effects.empty());

@@ -2,7 +2,7 @@
 #include "actors/policy/pack.h"
 
 #include "actors/policy/cluster_view.h"
-#include "actors/pool/doubt.h"
+#include "actors/pool/blockers.h"
 #include "tests/actors/bench.h"
 #include "tests/actors/fixture.h"
 

@@ -6,20 +6,20 @@
 #include "tests/actors/snapshot.h"
 
 TEST_CASE("host: heard first: awake only when libvirt answers too") {
-  HostLife life;
+  HostFixture life;
   CHECK_FALSE(life.on(Sampled{}).change);
   CHECK(why(life.on(Connected{true})) == ReasonCode::host_answered);
   CHECK(life.actor.state() == awake);
 }
 
 TEST_CASE("host: silent: its hash says that it went down: asleep") {
-  HostLife life;
+  HostFixture life;
   CHECK(why(life.on(ReportedDown{})) == ReasonCode::reported_down);
   CHECK(life.actor.state() == asleep);
 }
 
 TEST_CASE("host: silent: its power says that it sleeps: asleep; its hash may be lost") {
-  HostLife life;
+  HostFixture life;
   life.on(Tick{});
   CHECK(life.after(9s, Tick{}).effects.empty());
   CHECK(life.after(1s, Tick{}).effects == std::vector<HostEffect>{AskPower{}});
@@ -30,7 +30,7 @@ TEST_CASE("host: silent: its power says that it sleeps: asleep; its hash may be 
 }
 
 TEST_CASE("host: silent: nobody can tell whether it sleeps: each wake method is tried once") {
-  HostLife life;
+  HostFixture life;
   life.plan.wake_methods = {"wol", "ipmi"};
   life.after(10s, Tick{});
   const HostOutcome out = life.on(PowerRead{});
@@ -41,7 +41,7 @@ TEST_CASE("host: silent: nobody can tell whether it sleeps: each wake method is 
 }
 
 TEST_CASE("host: asleep: one that was never heard is woken to say what it has") {
-  HostLife life;
+  HostFixture life;
   life.after(10s, Tick{});
   life.on(PowerRead{ports::Power::asleep});
   CHECK_FALSE(life.on(Needed{.vms = 0}).change);
@@ -49,19 +49,19 @@ TEST_CASE("host: asleep: one that was never heard is woken to say what it has") 
 }
 
 TEST_CASE("host: awake: no sample for three seconds, or no libvirt: silent") {
-  HostLife deaf = awake_host();
+  HostFixture deaf = awake_host();
   CHECK_FALSE(deaf.after(2'999ms, Tick{}).change);
   CHECK(why(deaf.after(1ms, Tick{})) == ReasonCode::no_sample);
   CHECK(deaf.actor.state() == unreachable);
 
-  HostLife disconnected = awake_host();
+  HostFixture disconnected = awake_host();
   disconnected.on(Connected{false});
   disconnected.after(2s, Sampled{});
   CHECK(why(disconnected.after(1s, Sampled{})) == ReasonCode::no_libvirt);
 }
 
 TEST_CASE("host: awake: its samples are not believed: silent in its time, and why") {
-  HostLife life = awake_host();
+  HostFixture life = awake_host();
   const Reason zero{.code = ReasonCode::samples_zero};
   CHECK_FALSE(life.on(SamplesIgnored{zero}).change);
   CHECK_FALSE(life.after(2'999ms, Tick{}).change);
@@ -72,14 +72,14 @@ TEST_CASE("host: awake: its samples are not believed: silent in its time, and wh
 }
 
 TEST_CASE("host: awake: the last sample is said again and again: its age counts, not the word's") {
-  HostLife life = awake_host();
+  HostFixture life = awake_host();
   const Sampled last{life.now};
   CHECK_FALSE(life.after(2'900ms, last).change);
   CHECK(why(life.after(100ms, last)) == ReasonCode::no_sample);
 }
 
 TEST_CASE("host: awake: empty: told to sleep, with its deadline") {
-  HostLife life = awake_host();
+  HostFixture life = awake_host();
   const HostOutcome out = life.on(kNobody);
   CHECK(why(out) == ReasonCode::host_empty);
   CHECK(out.change->reason.clears_at == life.now + life.settings.suspend_timeout);
@@ -87,7 +87,7 @@ TEST_CASE("host: awake: empty: told to sleep, with its deadline") {
 }
 
 TEST_CASE("host: awake: needed, blind or not allowed to sleep: it is not told to") {
-  HostLife life = awake_host();
+  HostFixture life = awake_host();
   CHECK(life.on(kOne).effects.empty());
   CHECK(life.on(Needed{0, false}).effects.empty());
   life.plan.may_sleep = false;
@@ -95,7 +95,7 @@ TEST_CASE("host: awake: needed, blind or not allowed to sleep: it is not told to
 }
 
 TEST_CASE("host: awake: sleeps only after it was empty for idle_before_sleep") {
-  HostLife life = awake_host();
+  HostFixture life = awake_host();
   life.settings.idle_before_sleep = 2s;
   life.on(kOne);
   life.after(2s, Sampled{});
@@ -107,7 +107,7 @@ TEST_CASE("host: awake: sleeps only after it was empty for idle_before_sleep") {
 
 // A need of this very turn may not have reached it when it hears of something else.
 TEST_CASE("host: awake: empty for long enough: waits for the turn's word on its VMs") {
-  HostLife life = awake_host();
+  HostFixture life = awake_host();
   life.settings.idle_before_sleep = 2s;
   life.on(kNobody);
   CHECK(life.after(2s, Sampled{}).effects.empty());
@@ -119,7 +119,7 @@ TEST_CASE("host: awake: empty for long enough: waits for the turn's word on its 
 
 TEST_CASE(
     "host: waking: sent again, then the next way, and faulty at its end with what was tried") {
-  HostLife life = waking_host();
+  HostFixture life = waking_host();
   life.plan.wake_methods = {"wol", "ipmi"};
   CHECK_FALSE(life.after(9'999ms, Tick{}).change);
   CHECK(life.after(1ms, Tick{}).effects == std::vector<HostEffect>{Wake{0, 1}});
@@ -132,7 +132,7 @@ TEST_CASE(
 
 TEST_CASE(
     "host: waking: a request that failed: the next way at once; after the last one, in its time") {
-  HostLife life = waking_host();
+  HostFixture life = waking_host();
   life.plan.wake_methods = {"ipmi", "wol"};
   CHECK(life.on(WakeFailed{0}).effects == std::vector<HostEffect>{Wake{1, 1}});
   CHECK(life.on(WakeFailed{0}).effects.empty());  // said again
@@ -141,7 +141,7 @@ TEST_CASE(
 }
 
 TEST_CASE("host: waking: a BMC says on, another one off: only its agent's info counts") {
-  HostLife life = waking_host();
+  HostFixture life = waking_host();
   CHECK_FALSE(life.after(5s, PowerRead{Power::on}).change);
   CHECK_FALSE(life.on(PowerRead{Power::off}).change);
   CHECK(why(life.after(175s, PowerRead{Power::on})) == ReasonCode::wake_timed_out);
@@ -150,7 +150,7 @@ TEST_CASE("host: waking: a BMC says on, another one off: only its agent's info c
 TEST_CASE(
     "host: faulty: it comes just after it was given up: nothing is sent, awake when its time is "
     "over") {
-  HostLife life = waking_host();
+  HostFixture life = waking_host();
   REQUIRE(life.after(180s, Tick{}).change->to == faulty);
   life.on(Connected{true});
   for (int i = 1; i < 60; ++i) {
@@ -163,7 +163,7 @@ TEST_CASE(
 
 TEST_CASE("host: wake test: empty: sleeps for its sleep time, is woken, and is awake") {
   constexpr Needed kWakeTest{.vms = 0, .may_suspend = true, .test_sleep = 10s};
-  HostLife life = awake_host();
+  HostFixture life = awake_host();
   CHECK(why(life.on(kWakeTest)) == ReasonCode::wake_test_started);
   life.on(kSuspendNotice);
   life.on(Connected{false});
@@ -177,7 +177,7 @@ TEST_CASE("host: wake test: empty: sleeps for its sleep time, is woken, and is a
 
 TEST_CASE("host: reserve: it stays awake though it is empty; one that sleeps is woken") {
   constexpr Needed kReserve{.vms = 0, .may_suspend = true, .reserve = true};
-  HostLife life = awake_host();
+  HostFixture life = awake_host();
   CHECK_FALSE(life.on(kReserve).change);
   CHECK(life.on(kNobody).change->to == suspending);
   life.on(kSuspendNotice);
@@ -187,7 +187,7 @@ TEST_CASE("host: reserve: it stays awake though it is empty; one that sleeps is 
 }
 
 TEST_CASE("host: awake: not put to sleep again before min_awake") {
-  HostLife life = awake_host();
+  HostFixture life = awake_host();
   life.settings.min_awake = 60s;
   for (int i = 0; i < 59; ++i) {
     life.after(1s, Sampled{});
@@ -199,7 +199,7 @@ TEST_CASE("host: awake: not put to sleep again before min_awake") {
 }
 
 TEST_CASE("host: waking: not needed any more: it is driven to its end all the same") {
-  HostLife life = waking_host();
+  HostFixture life = waking_host();
   CHECK_FALSE(life.on(kNobody).change);
   life.on(Connected{true});
   CHECK(life.after(5s, Sampled{}).change->to == awake);
@@ -207,18 +207,18 @@ TEST_CASE("host: waking: not needed any more: it is driven to its end all the sa
 
 TEST_CASE("host: faulty: left alone till its back-off is over, then looked at") {
   SUBCASE("heard: awake") {
-    HostLife life = suspending_host();
+    HostFixture life = suspending_host();
     life.on(CommandAnswered{ReplyKind::refused, RefusalKind::unable, {}});
     CHECK_FALSE(life.after(59'999ms, Sampled{}).change);
     CHECK(life.after(1ms, Sampled{}).change->to == awake);
   }
   SUBCASE("it did not wake: asleep, may be tried again") {
-    HostLife life = waking_host();
+    HostFixture life = waking_host();
     life.after(180s, Tick{});
     CHECK(life.after(60s, Tick{}).change->to == asleep);
   }
   SUBCASE("it said goodbye and was not proven asleep: a wake tells") {
-    HostLife life = suspending_host();
+    HostFixture life = suspending_host();
     life.plan.verify = SuspendCheck::command;
     life.on(kSuspendNotice);
     life.after(30s, Tick{});
@@ -228,7 +228,7 @@ TEST_CASE("host: faulty: left alone till its back-off is over, then looked at") 
     CHECK(out.effects == std::vector<HostEffect>{Wake{0, 0}});
   }
   SUBCASE("neither heard nor gone: silent") {
-    HostLife life = suspending_host();
+    HostFixture life = suspending_host();
     life.after(30s, Tick{});
     REQUIRE(life.actor.state() == faulty);
     CHECK(life.after(60s, Tick{}).change->to == unreachable);
@@ -236,7 +236,7 @@ TEST_CASE("host: faulty: left alone till its back-off is over, then looked at") 
 }
 
 TEST_CASE("host: faulty: each failure doubles the back-off, up to its limit") {
-  HostLife life = waking_host();
+  HostFixture life = waking_host();
   Duration expected = life.settings.min_backoff;
   for (int failure = 1; failure < 20; ++failure) {
     const HostOutcome late = life.after(180s, Tick{});
@@ -282,8 +282,8 @@ HostEvent any_event(Dice& dice) {
 TEST_CASE("host: snapshot: from any of them the rest of the run comes out the same") {
   for (std::uint64_t seed = 0; seed < 20; ++seed) {
     Dice dice{seed};
-    HostLife live;
-    HostLife again;
+    HostFixture live;
+    HostFixture again;
     if (seed % 2 == 1) live.plan.mode = ports::SleepMode::poweroff;
     if (seed % 4 == 3) live.plan.verify = SuspendCheck::s3;
     for (int i = 0; i < 300; ++i) {

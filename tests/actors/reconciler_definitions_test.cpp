@@ -3,7 +3,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "actors/pool/shut_off.h"
+#include "actors/pool/start_checks.h"
 #include "tests/actors/restarted.h"
 
 namespace restarted {
@@ -12,7 +12,7 @@ TEST_CASE(
     "reconciler: a kept move between hosts that conf.yaml does not name: told, and not started") {
   Settings settings = pool();
   settings.hosts.erase(settings.hosts.begin() + 1);
-  Life life{settings};
+  RestartedController life{settings};
   life.there = {{kSource, paused_postcopy_failed}};
   life.read(SavedStage::moving);
   life.meet(kSource);
@@ -30,7 +30,7 @@ TEST_CASE(
 TEST_CASE("reconciler: the source of a kept move has left conf.yaml: status shows the other part") {
   Settings settings = pool();
   std::erase_if(settings.hosts, [](const auto& host) { return host.name == kSource; });
-  Life life{settings};
+  RestartedController life{settings};
   life.there = {{kTarget, running_postcopy}};
   life.read(SavedStage::moving);
   life.meet(kTarget);
@@ -54,7 +54,7 @@ TEST_CASE("reconciler: a source has 100 saved definitions: one goes for each new
     if (run == 1) old.source = kOther;
     if (run == 2) old.target = kOther;
   }
-  Life life;
+  RestartedController life;
   life.read(moves);
   life.meet_all();
   life.run(20s);
@@ -66,7 +66,7 @@ TEST_CASE("reconciler: a source has 100 saved definitions: one goes for each new
 }
 
 TEST_CASE("reconciler: an old definition on a third host does not hide that the VM is lost") {
-  Life life;
+  RestartedController life;
   life.there = {{kSource, paused_postcopy_failed}};
   life.recall_old_definition();
   life.meet_all();
@@ -80,7 +80,7 @@ TEST_CASE("reconciler: an old definition on a third host does not hide that the 
 
 TEST_CASE("reconciler: only an old definition is left: not offered, as the VM may run elsewhere") {
   for (const bool lost : {true, false}) {
-    Life life;
+    RestartedController life;
     life.recall_old_definition();
     life.meet_all();
     life.read(lost ? std::vector{move_of(SavedStage::lost)} : std::vector<ports::SavedMigration>{});
@@ -93,7 +93,7 @@ TEST_CASE("reconciler: only an old definition is left: not offered, as the VM ma
 }
 
 TEST_CASE("reconciler: three hosts define a VM: the advice names all of them") {
-  Life life;
+  RestartedController life;
   life.there = {{kSource, shut_off}, {kTarget, shut_off}, {kOther, shut_off}};
   life.meet_all();
   life.read(std::vector<ports::SavedMigration>{});
@@ -104,7 +104,7 @@ TEST_CASE("reconciler: three hosts define a VM: the advice names all of them") {
 }
 
 TEST_CASE("reconciler: killed, then saved on its target: not lost, and it ran last there") {
-  Life life;
+  RestartedController life;
   life.there = {{kTarget, shut_off}};
   life.endings[kTarget] = ports::ShutoffReason::saved;
   life.recall_old_definition();

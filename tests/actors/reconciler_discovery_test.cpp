@@ -24,9 +24,9 @@ Settings one_server(Duration patience) {
 }
 
 /// A reconciler to which kHost says hello and a sample each second, with this domain on it.
-class Life {
+class DiscoveryFixture {
  public:
-  explicit Life(ports::DomainState state, Duration patience = Duration{0})
+  explicit DiscoveryFixture(ports::DomainState state, Duration patience = Duration{0})
       : reconciler_(one_server(patience)) {
     turn({input::Leading{1}});
     meet(kHost, {look(state)});
@@ -116,7 +116,7 @@ class Life {
 }  // namespace
 
 TEST_CASE("reconciler: a host never says whether it has a VM: each start is refused in time") {
-  Life life{ports::DomainState::shut_off};
+  DiscoveryFixture life{ports::DomainState::shut_off};
   life.there[kHost] = ports::DomainState::shut_off;
   life.meet({"wh1"}, {});
   life.turn({input::HostWanted{kHost}});
@@ -143,12 +143,12 @@ TEST_CASE(
   for (const auto state :
        {ports::DomainState::paused_postcopy, ports::DomainState::running_postcopy,
         ports::DomainState::paused_migrating, ports::DomainState::shutting_down}) {
-    Life life{state};
+    DiscoveryFixture life{state};
     life.run(5s);
     CHECK(life.suspends == 0);
     CHECK(life.looks >= 3);
     CHECK(life.looks <= 6);
-    life.turn({input::StatusRead{kHost, kVm, Life::look(ports::DomainState::absent)}});
+    life.turn({input::StatusRead{kHost, kVm, DiscoveryFixture::look(ports::DomainState::absent)}});
     life.run(5s);
     CHECK(life.suspends == 1);
   }
@@ -157,8 +157,8 @@ TEST_CASE(
 // libvirt then says `paused (migrating)`, but no migration runs.
 TEST_CASE(
     "reconciler: a VM was saved while paused, and restored: it is complete, and its owner's") {
-  Life life{ports::DomainState::absent};
-  ports::DomainStatus restored = Life::look(ports::DomainState::paused_migrating);
+  DiscoveryFixture life{ports::DomainState::absent};
+  ports::DomainStatus restored = DiscoveryFixture::look(ports::DomainState::paused_migrating);
   restored.job = ports::Job::none;
   life.turn({input::StatusRead{kHost, kVm, restored}});
   life.run(2min);
@@ -170,23 +170,25 @@ TEST_CASE(
 TEST_CASE(
     "reconciler: a start: a VM leaves for nobody knows where: nobody sleeps till it is seen") {
   const auto leaving = [] {
-    ports::DomainStatus look = Life::look(ports::DomainState::running);
+    ports::DomainStatus look = DiscoveryFixture::look(ports::DomainState::running);
     look.job = ports::Job::migration;
     return look;
   };
-  Life life{ports::DomainState::absent, 20s};
+  DiscoveryFixture life{ports::DomainState::absent, 20s};
   life.run(2s);
   CHECK(life.suspends == 0);  // wh1 was not looked at yet
   life.meet({"wh1"}, {leaving()});
   life.run(2s);
   CHECK(life.suspends == 0);
   SUBCASE("it comes here") {
-    life.turn({input::StatusRead{kHost, kVm, Life::look(ports::DomainState::paused_migrating)}});
+    life.turn({input::StatusRead{kHost, kVm,
+                                 DiscoveryFixture::look(ports::DomainState::paused_migrating)}});
     life.run(30s);
     CHECK(life.suspends == 0);
   }
   SUBCASE("its job was another one") {
-    life.turn({input::StatusRead{{"wh1"}, kVm, Life::look(ports::DomainState::running)}});
+    life.turn(
+        {input::StatusRead{{"wh1"}, kVm, DiscoveryFixture::look(ports::DomainState::running)}});
     life.run(1s);
     CHECK(life.suspends == 1);
   }
@@ -198,8 +200,8 @@ TEST_CASE(
 
 // An earlier controller's, whose setup has begun: the source's job is all there is to see of it.
 TEST_CASE("reconciler: a VM with a job that is not ours is placed once the job is over") {
-  Life life{ports::DomainState::absent};
-  ports::DomainStatus look = Life::look(ports::DomainState::running);
+  DiscoveryFixture life{ports::DomainState::absent};
+  ports::DomainStatus look = DiscoveryFixture::look(ports::DomainState::running);
   look.job = ports::Job::migration;
   life.turn({input::Connected{kHost, {look}}});
   life.run(5s);
@@ -212,19 +214,19 @@ TEST_CASE("reconciler: a VM with a job that is not ours is placed once the job i
 
 TEST_CASE(
     "reconciler: a VM was started, and libvirt does not answer: the host stays awake till then") {
-  Life life{ports::DomainState::absent};
+  DiscoveryFixture life{ports::DomainState::absent};
   life.turn({input::DomainEvent{{kHost, kVm, ports::DomainEvent::started}},
              input::StatusRead{kHost, kVm, {}}});
   life.run(5s);
   CHECK(life.suspends == 0);
   CHECK(life.looks >= 3);
-  life.turn({input::StatusRead{kHost, kVm, Life::look(ports::DomainState::running)}});
+  life.turn({input::StatusRead{kHost, kVm, DiscoveryFixture::look(ports::DomainState::running)}});
   CHECK(life.knows());
 }
 
 TEST_CASE(
     "reconciler: a VM arrives that we did not send: its host stays awake until it is checked") {
-  Life life{ports::DomainState::absent};
+  DiscoveryFixture life{ports::DomainState::absent};
   life.turn({input::DomainEvent{{kHost, kVm, ports::DomainEvent::arriving}}});
   CHECK(life.looks == 1);
   life.run(5s);
@@ -235,7 +237,7 @@ TEST_CASE(
 }
 
 TEST_CASE("reconciler: in use after all: what its agent sees there is listed anew") {
-  Life life{ports::DomainState::absent};
+  DiscoveryFixture life{ports::DomainState::absent};
   life.run(2s);
   REQUIRE(life.suspends == 1);
   ports::Reply refusal{.host = kHost,
@@ -258,9 +260,10 @@ TEST_CASE(
     "reconciler: a start: a move of ours doubled a VM: the second is suspended, no host sleeps") {
   using enum ports::DomainState;
   for (const bool source_first : {true, false}) {
-    Life life{source_first ? absent : running_migrated};
-    life.meet({"wh1"}, {Life::look(running)});
-    if (source_first) life.turn({input::Connected{kHost, {Life::look(running_migrated)}}});
+    DiscoveryFixture life{source_first ? absent : running_migrated};
+    life.meet({"wh1"}, {DiscoveryFixture::look(running)});
+    if (source_first)
+      life.turn({input::Connected{kHost, {DiscoveryFixture::look(running_migrated)}}});
     life.turn(
         {input::Leading{1, {}, {{.vm = kVm, .name = "vm", .source = {"wh1"}, .target = kHost}}}});
     life.there = {{kHost, running_migrated}, {{"wh1"}, running}};
@@ -279,8 +282,8 @@ TEST_CASE(
 TEST_CASE(
     "reconciler: somebody else runs a VM on two hosts: neither is touched, and it is not moved") {
   using enum ports::DomainState;
-  Life life{running};
-  life.meet({"wh1"}, {Life::look(running)});
+  DiscoveryFixture life{running};
+  life.meet({"wh1"}, {DiscoveryFixture::look(running)});
   life.there = {{kHost, running}, {{"wh1"}, running}};
   life.run(1min);
   CHECK(life.there == std::map<HostId, ports::DomainState>{{kHost, running}, {{"wh1"}, running}});
@@ -296,10 +299,10 @@ TEST_CASE(
 TEST_CASE(
     "reconciler: two names for one machine: the second is refused, and its list is not believed") {
   using enum ports::DomainState;
-  Life life{absent};
+  DiscoveryFixture life{absent};
   life.machine = "m1";
-  life.turn({input::Connected{kHost, {Life::look(running)}, "m1"}});
-  life.meet({"wh1"}, {Life::look(running)});
+  life.turn({input::Connected{kHost, {DiscoveryFixture::look(running)}, "m1"}});
+  life.meet({"wh1"}, {DiscoveryFixture::look(running)});
   CHECK_FALSE(life.host({"wh1"}).actor.connected());
   CHECK(life.vm().host() == kHost);
   SUBCASE("conf.yaml is mended") {
@@ -313,10 +316,10 @@ TEST_CASE(
 TEST_CASE("reconciler: a VM that its owner paused, or is at work on, is left alone meanwhile") {
   using enum ports::DomainState;
   for (const ports::Job job : {ports::Job::none, ports::Job::other}) {
-    Life life{running};
+    DiscoveryFixture life{running};
     life.run(100ms);  // the survey brings its definition
     const auto seen = [&](ports::DomainState state, ports::Job at_work) {
-      ports::DomainStatus look = Life::look(state);
+      ports::DomainStatus look = DiscoveryFixture::look(state);
       look.job = at_work;
       life.turn({input::StatusRead{kHost, kVm, look}});
     };
@@ -330,21 +333,21 @@ TEST_CASE("reconciler: a VM that its owner paused, or is at work on, is left alo
 
 TEST_CASE("reconciler: started elsewhere beside a part of it: it does not run twice") {
   using enum ports::DomainState;
-  Life life{running};
+  DiscoveryFixture life{running};
   life.meet({"wh1"}, {});
-  life.turn({input::StatusRead{kHost, kVm, Life::look(paused_postcopy_failed)}});
-  ports::DomainStatus starts = Life::look(running);
+  life.turn({input::StatusRead{kHost, kVm, DiscoveryFixture::look(paused_postcopy_failed)}});
+  ports::DomainStatus starts = DiscoveryFixture::look(running);
   starts.job = ports::Job::migration;  // the driver cannot tell the end of a start from that
   life.turn({input::StatusRead{{"wh1"}, kVm, starts}});
-  life.turn({input::StatusRead{{"wh1"}, kVm, Life::look(running)}});
+  life.turn({input::StatusRead{{"wh1"}, kVm, DiscoveryFixture::look(running)}});
   CHECK(life.vm().host() == HostId{"wh1"});
   CHECK_FALSE(duplicate_on(life.seen().inventory.at(kVm)));
 }
 
 TEST_CASE("reconciler: a VM that came here has left where it was: found, and then no more looks") {
   using enum ports::DomainState;
-  Life life{absent};
-  life.meet({"wh1"}, {Life::look(running)});
+  DiscoveryFixture life{absent};
+  life.meet({"wh1"}, {DiscoveryFixture::look(running)});
   life.run(5s);
   life.there = {{kHost, running_migrated}, {{"wh1"}, absent}};
   const int looks = life.looks;

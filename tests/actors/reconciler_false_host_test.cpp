@@ -428,7 +428,7 @@ TEST_CASE(
     const ports::Inspection inspection{.vms = {{.vm = vm, .cpu = cpu}}, .cpus = {{.id = cpu}}};
     names.turn({input::Inspected{{"s1"}, inspection}});
   }
-  CHECK(names.pool().cpus.size() == ports::kMostCpus);
+  CHECK(names.pool().cpus.size() == ports::kMaxCpus);
 }
 
 TEST_CASE("reconciler: a false host: its VM has a new CPU model each time: few reach other hosts") {
@@ -443,8 +443,8 @@ TEST_CASE("reconciler: a false host: its VM has a new CPU model each time: few r
     for (const Effect& effect : names.turn({input::Inspected{{"s1"}, inspection}}).effects)
       surveys += std::holds_alternative<effect::Inspection>(effect) ? 1U : 0U;
   }
-  CHECK(surveys >= ports::kMostCpus);
-  CHECK(surveys < 2 * ports::kMostCpus);
+  CHECK(surveys >= ports::kMaxCpus);
+  CHECK(surveys < 2 * ports::kMaxCpus);
 }
 
 TEST_CASE(

@@ -26,7 +26,7 @@ struct HalfOpen {
       info.host.text = host;
       info.boot.text = std::string{"boot of "} + host;
       info.address = info.host.text + ".example";
-      info.epoch = host == std::string_view{"s1"} ? 9 : kMostAmount;  // that of wh1 is false
+      info.epoch = host == std::string_view{"s1"} ? 9 : kMaxAmount;  // that of wh1 is false
       turn({input::InfoRead{{host}, info}});
       turn({input::Connected{{host}, {here(host)}}});
     }

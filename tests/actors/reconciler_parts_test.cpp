@@ -2,14 +2,14 @@
 #include <doctest/doctest.h>
 
 #include "actors/pool/migration_facts.h"
-#include "actors/pool/shut_off.h"
+#include "actors/pool/start_checks.h"
 #include "tests/actors/restarted.h"
 
 namespace restarted {
 
 TEST_CASE("reconciler: half of somebody's migration, whose other end does not show: told once") {
   for (const DomainState state : {paused_postcopy_failed, running_postcopy, paused_migrating}) {
-    Life life;
+    RestartedController life;
     life.there = {{kTarget, state}};
     life.meet_all();
     life.read(std::vector<ports::SavedMigration>{});
@@ -28,7 +28,7 @@ TEST_CASE("reconciler: half of somebody's migration, whose other end does not sh
 TEST_CASE("reconciler: a target reports the address of another host: no resume goes there") {
   Settings settings = pool();
   settings.migration.on_lost = OnLost::leave;
-  Life life{settings};
+  RestartedController life{settings};
   life.there = {{kSource, paused_postcopy_failed}, {kTarget, running_postcopy_failed}};
   life.meet_all();
   life.read(SavedStage::moving);
@@ -40,7 +40,7 @@ TEST_CASE("reconciler: a target reports the address of another host: no resume g
 }
 
 TEST_CASE("reconciler: a second copy that was seen while it started is not called incomplete") {
-  Life life;
+  RestartedController life;
   life.there = {{kSource, running}, {kOther, paused_migrating}};
   life.meet_all();
   life.read(std::vector<ports::SavedMigration>{});
@@ -61,7 +61,7 @@ TEST_CASE("reconciler: half of a VM that runs elsewhere again: told once, and ho
     std::swap(whole, part);
     state = running_postcopy_failed;
   }
-  Life life;
+  RestartedController life;
   life.there = {{part, state}, {whole, running}};
   life.meet(whole);
   life.meet_all();
@@ -84,7 +84,7 @@ TEST_CASE(
   for (const bool kept : {false, true})
     for (const auto& sequence :
          {std::array{kSource, kTarget, kOther}, {kOther, kSource, kTarget}}) {
-      Life life;
+      RestartedController life;
       life.there = {
           {kSource, paused_postcopy_failed}, {kTarget, running_postcopy_failed}, {kOther, running}};
       life.read(kept ? std::vector{move_of(SavedStage::moving)}
@@ -110,7 +110,7 @@ TEST_CASE("reconciler: a VM migrates, and a third host claims it: no half is cal
                                  {kOther, kSource, kTarget},
                                  {kSource, kOther, kTarget},
                                  {kTarget, kOther, kSource}}) {
-      Life life;
+      RestartedController life;
       life.there = {{kSource, paused_postcopy}, {kTarget, running_postcopy}, {kOther, running}};
       life.read(kept ? std::vector{move_of(SavedStage::moving)}
                      : std::vector<ports::SavedMigration>{});
@@ -123,7 +123,7 @@ TEST_CASE("reconciler: a VM migrates, and a third host claims it: no half is cal
 }
 
 TEST_CASE("reconciler: a migration broke, and a third host claims the VM: no command destroys it") {
-  Life life;
+  RestartedController life;
   life.there = {
       {kSource, paused_postcopy_failed}, {kTarget, running_postcopy_failed}, {kOther, running}};
   life.read(std::vector<ports::SavedMigration>{});
@@ -136,7 +136,7 @@ TEST_CASE("reconciler: a migration broke, and a third host claims the VM: no com
 
 TEST_CASE(
     "reconciler: two hosts claim to be the target of somebody's migration: it is not touched") {
-  Life life;
+  RestartedController life;
   life.there = {
       {kSource, paused_postcopy}, {kTarget, running_postcopy}, {kOther, running_postcopy_failed}};
   life.read(std::vector<ports::SavedMigration>{});
@@ -148,7 +148,7 @@ TEST_CASE(
 }
 
 TEST_CASE("reconciler: a VM that somebody migrates at a start needs memory on both hosts") {
-  Life life;
+  RestartedController life;
   life.there = {{kSource, paused_postcopy}, {kTarget, running_postcopy}};
   life.meet_all();
   for (const HostId& host : {kSource, kTarget})
@@ -156,7 +156,7 @@ TEST_CASE("reconciler: a VM that somebody migrates at a start needs memory on bo
 }
 
 TEST_CASE("reconciler: somebody's migration broke in the switch: an alert until it ends") {
-  Life life;
+  RestartedController life;
   life.there = {{kSource, paused_postcopy_failed}, {kTarget, paused_migrating}};
   life.recall_old_definition();
   life.meet_all();
@@ -169,7 +169,7 @@ TEST_CASE("reconciler: somebody's migration broke in the switch: an alert until 
 }
 
 TEST_CASE("reconciler: somebody's migration broke, and he started the VM elsewhere: all is said") {
-  Life life;
+  RestartedController life;
   life.there = {{kSource, running}};
   life.meet_all();
   life.read(std::vector<ports::SavedMigration>{});
@@ -189,7 +189,7 @@ TEST_CASE("reconciler: somebody's migration broke, and he started the VM elsewhe
 
 TEST_CASE(
     "reconciler: our migration broke, and the VM was started elsewhere: no advice to resume") {
-  Life life;
+  RestartedController life;
   life.there = {{kSource, paused_postcopy}, {kTarget, running_postcopy}};
   life.read(SavedStage::moving);
   life.meet_all();
@@ -205,7 +205,7 @@ TEST_CASE(
 
 TEST_CASE(
     "reconciler: somebody's migration, both ends there: nobody is told, however long it takes") {
-  Life life;
+  RestartedController life;
   life.there = {{kSource, running}};
   life.meet_all();
   life.run(1s);
@@ -221,7 +221,7 @@ TEST_CASE("reconciler: somebody else's migration seems broken at a start: report
   for (const auto& [source, target] : {std::pair{paused_postcopy, running_postcopy_failed},
                                        {paused_postcopy_failed, running_postcopy},
                                        {paused_postcopy_failed, running_postcopy_failed}}) {
-    Life life;
+    RestartedController life;
     life.there = {{kSource, source}, {kTarget, target}};
     life.read(std::vector<ports::SavedMigration>{});
     life.meet_all();
@@ -247,7 +247,7 @@ TEST_CASE("reconciler: somebody else's migration seems broken at a start: report
 }
 
 TEST_CASE("reconciler: a saved migration between other hosts does not make this one ours") {
-  Life life;
+  RestartedController life;
   life.there = {{kOther, paused_postcopy_failed}, {kTarget, running_postcopy}};
   life.read(SavedStage::moving);
   life.meet_all();
@@ -261,7 +261,7 @@ TEST_CASE(
        {std::tuple{kSource, ports::DomainEvent::saved, paused_postcopy},
         {kSource, ports::DomainEvent::saved, paused_migrating},
         {kTarget, ports::DomainEvent::destroyed, running_postcopy}}) {
-    Life life;
+    RestartedController life;
     life.there = {{kSource, paused_postcopy}, {kTarget, running_postcopy}};
     life.read(SavedStage::moving);
     life.meet_all();
@@ -281,7 +281,7 @@ TEST_CASE(
 }
 
 TEST_CASE("reconciler: the owner ends our source: the rest goes once no third host has a part") {
-  Life life;
+  RestartedController life;
   life.there = {{kSource, paused_postcopy}, {kTarget, running_postcopy}, {kOther, paused_postcopy}};
   life.read(SavedStage::moving);
   life.meet_all();
@@ -315,7 +315,7 @@ TEST_CASE("reconciler: the owner ends our source: the rest goes once no third ho
 }
 
 TEST_CASE("reconciler: shut down on its target: saved at once for the next controller") {
-  Life life;
+  RestartedController life;
   life.there = {{kSource, paused_postcopy}, {kTarget, running_postcopy}};
   life.read(SavedStage::moving);
   life.meet_all();
@@ -327,7 +327,7 @@ TEST_CASE("reconciler: shut down on its target: saved at once for the next contr
 }
 
 TEST_CASE("reconciler: a VM is shut down in somebody's migration: the rest is reported") {
-  Life life;
+  RestartedController life;
   life.there = {{kSource, paused_postcopy}, {kTarget, running_postcopy}};
   life.read(std::vector<ports::SavedMigration>{});
   life.meet_all();
@@ -344,7 +344,7 @@ TEST_CASE("reconciler: a VM is shut down in somebody's migration: the rest is re
 // Our migration failed while no controller ran. Then the owner began one to a third host.
 TEST_CASE("reconciler: a saved migration, but a third host receives the VM: it is not switched") {
   for (const DomainState third : {absent, paused_migrating}) {
-    Life life;
+    RestartedController life;
     life.there = {{kSource, running}, {kTarget, paused_migrating}, {kOther, third}};
     life.busy = kSource;
     life.busy_with = ports::Job::migration;
@@ -357,7 +357,7 @@ TEST_CASE("reconciler: a saved migration, but a third host receives the VM: it i
 
 TEST_CASE("reconciler: our target reports a break, but a third host receives the VM: not stopped") {
   for (const DomainState third : {absent, running_postcopy}) {
-    Life life;
+    RestartedController life;
     life.there = {{kSource, paused_postcopy}, {kTarget, running_postcopy_failed}, {kOther, third}};
     life.read(SavedStage::moving);
     life.meet_all();
@@ -368,7 +368,7 @@ TEST_CASE("reconciler: our target reports a break, but a third host receives the
 
 TEST_CASE(
     "reconciler: a postcopy broke, and a third host has run the VM since: it is not resumed") {
-  Life life;
+  RestartedController life;
   life.there = {{kSource, paused_postcopy_failed}, {kTarget, running_postcopy_failed}};
   life.read(SavedStage::moving);
   life.meet_all();
@@ -400,7 +400,7 @@ TEST_CASE(
 }
 
 TEST_CASE("reconciler: the next controller knows that a third host has run a migrating VM") {
-  Life first;
+  RestartedController first;
   first.there = {{kSource, paused_postcopy}, {kTarget, running_postcopy}};
   first.read(SavedStage::moving);
   first.meet_all();
@@ -414,7 +414,7 @@ TEST_CASE("reconciler: the next controller knows that a third host has run a mig
     first.run(3min);
   }
 
-  Life next;
+  RestartedController next;
   next.there = {{kSource, paused_postcopy_failed}, {kTarget, running_postcopy_failed}};
   next.read(first.marked);
   next.meet_all();
@@ -425,7 +425,7 @@ TEST_CASE("reconciler: the next controller knows that a third host has run a mig
 }
 
 TEST_CASE("reconciler: a third host runs a migrating VM when the controller starts: not resumed") {
-  Life life;
+  RestartedController life;
   life.there = {{kSource, paused_postcopy}, {kTarget, running_postcopy}, {kOther, running}};
   life.read(SavedStage::moving);
   life.meet_all();
@@ -441,7 +441,7 @@ TEST_CASE("reconciler: a third host runs a migrating VM when the controller star
 
 TEST_CASE("reconciler: a postcopy broke, and a third host has a part, too: it is not resumed") {
   for (const DomainState third : {absent, running_postcopy_failed}) {
-    Life life;
+    RestartedController life;
     life.there = {
         {kSource, paused_postcopy_failed}, {kTarget, running_postcopy_failed}, {kOther, third}};
     life.read(SavedStage::moving);
@@ -457,7 +457,7 @@ TEST_CASE("reconciler: a postcopy broke, and a third host has a part, too: it is
 TEST_CASE("reconciler: somebody's migration of an excluded VM breaks: an alert is raised") {
   Settings settings = pool();
   settings.excluded = {"a"};
-  Life life{settings};
+  RestartedController life{settings};
   life.there = {{kSource, running}};
   life.read(std::vector<ports::SavedMigration>{});
   life.meet_all();
@@ -476,7 +476,7 @@ TEST_CASE("reconciler: somebody's migration of an excluded VM breaks: an alert i
 
 TEST_CASE(
     "reconciler: a false copy comes and goes: the status does not call the real parts alone") {
-  Life life;
+  RestartedController life;
   life.there = {
       {kSource, paused_postcopy_failed}, {kTarget, running_postcopy_failed}, {kOther, running}};
   life.read(std::vector<ports::SavedMigration>{});
@@ -496,7 +496,7 @@ TEST_CASE(
 TEST_CASE(
     "reconciler: a third host received the VM, and then all parts fail: it is not restarted") {
   for (const DomainState third : {absent, running_postcopy}) {
-    Life life;
+    RestartedController life;
     life.there = {{kSource, paused_postcopy}, {kTarget, running_postcopy}, {kOther, third}};
     life.read(SavedStage::moving);
     life.meet_all();
@@ -509,7 +509,7 @@ TEST_CASE(
 }
 
 TEST_CASE("reconciler: our source lies that it has all of the VM, and ends: nothing is destroyed") {
-  Life life;
+  RestartedController life;
   life.there = {
       {kSource, running}, {kTarget, running_postcopy_failed}, {kOther, paused_postcopy_failed}};
   life.busy = kSource;  // so the saved migration is not dropped
@@ -527,7 +527,7 @@ TEST_CASE("reconciler: our source lies that it has all of the VM, and ends: noth
 }
 
 TEST_CASE("reconciler: while `nemuri recover` works on a VM, nemuri does not repair it") {
-  Life life;
+  RestartedController life;
   life.there = {{kSource, paused_postcopy}, {kTarget, running_postcopy}};
   life.read(SavedStage::moving);
   life.meet_all();
@@ -545,7 +545,7 @@ TEST_CASE("reconciler: while `nemuri recover` works on a VM, nemuri does not rep
 }
 
 TEST_CASE("reconciler: a migration ends once its silent source is declared dead") {
-  Life life;
+  RestartedController life;
   life.there = {{kTarget, running_postcopy_failed}};
   life.read(SavedStage::moving);
   life.meet(kTarget);

@@ -2,12 +2,12 @@
 // then something else broke.
 #include <doctest/doctest.h>
 
-#include "actors/pool/shut_off.h"
+#include "actors/pool/start_checks.h"
 #include "tests/actors/restarted.h"
 
 namespace restarted {
 
-static void find_own_postcopy(Life& life) {
+static void find_own_postcopy(RestartedController& life) {
   life.there = {{kSource, paused_postcopy}, {kTarget, running_postcopy}};
   life.read(SavedStage::moving);
   life.meet_all();
@@ -19,7 +19,7 @@ TEST_CASE(
     "reconciler: killed, then it ended on its target: not started, told once, in each order") {
   for (const int sequence : {0, 1, 2, 3}) {
     CAPTURE(sequence);
-    Life life;
+    RestartedController life;
     life.there = {{kSource, paused_postcopy_failed}};
     if (sequence == 0) life.read(SavedStage::moving);
     life.meet(kSource);
@@ -41,7 +41,7 @@ TEST_CASE(
 }
 
 TEST_CASE("reconciler: killed, then its target crashed, as its boot shows: started anew") {
-  Life life;
+  RestartedController life;
   life.there = {{kSource, paused_postcopy_failed}};
   life.meet_all();
   ports::SavedMigration move = move_of(SavedStage::moving);
@@ -59,7 +59,7 @@ TEST_CASE("reconciler: killed, then its target crashed, as its boot shows: start
 TEST_CASE("reconciler: killed, the VM was shut down, and its target reboots later: not started") {
   Settings settings = pool();
   settings.startup_timeout = 1min;
-  Life life{settings};
+  RestartedController life{settings};
   life.there = {{kSource, paused_postcopy_failed}};
   life.recall_old_definition(ports::ShutoffReason::shut_down,
                              kTarget);  // so this end does not look new
@@ -81,7 +81,7 @@ TEST_CASE("reconciler: killed, the VM was shut down, and its target reboots late
 }
 
 TEST_CASE("reconciler: a VM with shared memory failed to leave: its host's samples are outdated") {
-  Life life;
+  RestartedController life;
   life.there = {{kSource, paused_migrating}, {kTarget, paused_migrating}};
   life.read(SavedStage::moving);
   life.meet_all();
@@ -99,7 +99,7 @@ TEST_CASE("reconciler: a VM with shared memory failed to leave: its host's sampl
 TEST_CASE("reconciler: killed, then its source died: half a guest at its target: lost, told once") {
   Settings settings = pool();
   settings.migration.on_lost = OnLost::leave;
-  Life life{settings};
+  RestartedController life{settings};
   life.there = {{kSource, shut_off}, {kTarget, running_postcopy_failed}};
   life.meet_all();
   life.read(SavedStage::moving);
@@ -118,7 +118,7 @@ TEST_CASE("reconciler: killed, then its source died: half a guest at its target:
 
 TEST_CASE(
     "reconciler: killed during a restart, and somebody may have destroyed the VM: left alone") {
-  Life life;
+  RestartedController life;
   life.there = {{kSource, shut_off}};
   life.endings[kSource] = ports::ShutoffReason::destroyed;
   life.read(SavedStage::moving);
@@ -131,7 +131,7 @@ TEST_CASE(
 }
 
 TEST_CASE("reconciler: killed, then lost, and a host does not speak: started once it does") {
-  Life life;
+  RestartedController life;
   life.there = {{kSource, paused_postcopy_failed}};
   ports::SavedMigration move = move_of(SavedStage::moving);
   move.target_boot = "an earlier boot";
@@ -149,7 +149,7 @@ TEST_CASE("reconciler: killed, then lost, and a host does not speak: started onc
 }
 
 TEST_CASE("reconciler: killed, and nothing is left of its move: not started, told once") {
-  Life life;
+  RestartedController life;
   life.meet_all();
   life.read(SavedStage::moving);
   life.run(20s);
@@ -159,7 +159,7 @@ TEST_CASE("reconciler: killed, and nothing is left of its move: not started, tol
   CHECK(life.marks == std::vector{SavedStage::vanished});
   CHECK(life.record() == nullptr);
   SUBCASE("also by the next controller") {
-    Life next;
+    RestartedController next;
     next.meet_all();
     next.read(SavedStage::vanished);
     next.run(20s);
@@ -177,7 +177,7 @@ TEST_CASE("reconciler: killed, and nothing is left of its move: not started, tol
 }
 
 TEST_CASE("reconciler: lost while that could not be kept: it is with the next lease") {
-  Life life;
+  RestartedController life;
   life.meet_all();
   life.read(SavedStage::moving);
   life.run(20s);
@@ -191,7 +191,7 @@ TEST_CASE("reconciler: lost while that could not be kept: it is with the next le
 TEST_CASE("reconciler: the VM of a kept move is whole: its definition is dropped") {
   for (const HostId& host : {kSource, kTarget, kOther})
     for (const SavedStage stage : {SavedStage::moving, SavedStage::lost}) {
-      Life life;
+      RestartedController life;
       life.there[host] = running;
       life.read(stage);
       life.meet_all();
@@ -204,7 +204,7 @@ TEST_CASE("reconciler: the VM of a kept move is whole: its definition is dropped
 }
 
 TEST_CASE("reconciler: a kept move waits for one of its hosts: the status shows it meanwhile") {
-  Life life;
+  RestartedController life;
   life.there[kSource] = running;
   life.read(SavedStage::moving);
   life.meet(kSource);
@@ -216,7 +216,7 @@ TEST_CASE("reconciler: a kept move waits for one of its hosts: the status shows 
 }
 
 TEST_CASE("reconciler: a kept move that both ends show: as any that is found under way") {
-  Life life;
+  RestartedController life;
   life.there = {{kSource, paused_postcopy}, {kTarget, running_postcopy}};
   life.read(SavedStage::moving);
   life.meet_all();
@@ -233,7 +233,7 @@ TEST_CASE("reconciler: a kept move that both ends show: as any that is found und
 TEST_CASE("reconciler: dry run: kept moves are looked at, and nothing is done about them") {
   Settings settings = pool();
   settings.dry_run = true;
-  Life life{settings};
+  RestartedController life{settings};
   life.there = {{kSource, paused_postcopy_failed}};
   life.read(SavedStage::moving);
   life.meet_all();
@@ -244,7 +244,7 @@ TEST_CASE("reconciler: dry run: kept moves are looked at, and nothing is done ab
 }
 
 TEST_CASE("reconciler: a move whose VM was lost is over, so it cannot be why the VM runs twice") {
-  Life life;
+  RestartedController life;
   life.read(SavedStage::lost);
   CHECK_FALSE(is_ours(life.seen().inventory.at(kVm), {kSource, kTarget}, true));
 }
@@ -258,7 +258,7 @@ TEST_CASE("reconciler: killed, then the VM runs on both ends: only our target's 
       CAPTURE(sequence.front().text);
       CAPTURE(sequence.size());
       CAPTURE(started_by_hand);
-      Life life;
+      RestartedController life;
       life.there = {{kSource, running}, {kTarget, running_migrated}};
       ports::SavedMigration move = move_of(SavedStage::moving);
       move.source_domain_id = started_by_hand ? 7 : 1;
@@ -272,7 +272,7 @@ TEST_CASE("reconciler: killed, then the VM runs on both ends: only our target's 
 
 TEST_CASE(
     "reconciler: killed, its target has nothing, then the owner moves the VM there: not paused") {
-  Life life;
+  RestartedController life;
   life.there = {{kSource, running}, {kOther, running}};
   life.busy = kSource;  // it lies
   life.busy_with = ports::Job::migration;
@@ -293,7 +293,7 @@ TEST_CASE(
 TEST_CASE(
     "reconciler: started on its source before the target's events arrive: it is found there") {
   using ports::DomainEvent;
-  Life life;
+  RestartedController life;
   find_own_postcopy(life);
   life.there = {{kSource, running}};
   life.turn({input::DomainEvent{{kSource, kVm, DomainEvent::stopped_migrated}},
@@ -306,7 +306,7 @@ TEST_CASE(
 }
 
 TEST_CASE("reconciler: paused by its owner, then libvirtd died: it has stayed, and stays paused") {
-  Life life;
+  RestartedController life;
   life.there = {{kSource, paused_migrating}};
   life.jobs = false;
   life.read(SavedStage::moving);
@@ -319,7 +319,7 @@ TEST_CASE("reconciler: paused by its owner, then libvirtd died: it has stayed, a
 
 TEST_CASE("reconciler: killed during a restart, and the VM ended on its target: not started") {
   for (const auto how : {ports::ShutoffReason::shut_down, ports::ShutoffReason::destroyed}) {
-    Life life;
+    RestartedController life;
     life.there = {{kSource, paused_postcopy_failed}, {kTarget, shut_off}};
     life.endings[kTarget] = how;
     ports::SavedMigration move = move_of(SavedStage::moving);
@@ -332,7 +332,7 @@ TEST_CASE("reconciler: killed during a restart, and the VM ended on its target: 
 }
 
 TEST_CASE("reconciler: a host that does not answer may hide the rest of an incomplete copy") {
-  Life life;
+  RestartedController life;
   life.there = {{kSource, paused_postcopy_failed}};
   life.meet(kSource);
   life.meet(kOther);
@@ -351,7 +351,7 @@ TEST_CASE("reconciler: a host that does not answer may hide the rest of an incom
 
 TEST_CASE("reconciler: its owner ran it on a third host, which kept no trace: not restarted") {
   for (const bool ran : {false, true}) {
-    Life life;
+    RestartedController life;
     life.there = {{kSource, paused_postcopy_failed}, {kTarget, running_postcopy_failed}};
     life.read(SavedStage::moving);
     life.meet_all();
@@ -368,7 +368,7 @@ TEST_CASE("reconciler: its owner ran it on a third host, which kept no trace: no
 }
 
 TEST_CASE("reconciler: an earlier loss on a third host does not prevent a restart") {
-  Life life;
+  RestartedController life;
   life.recall_old_definition(ports::ShutoffReason::crashed);
   life.there[kSource] = paused_postcopy_failed;
   life.there[kTarget] = running_postcopy_failed;
@@ -387,7 +387,7 @@ TEST_CASE(
     "reconciler: killed, then somebody migrates it between the same hosts: not started anew") {
   for (const std::int64_t run : {1, 7})  // the source shows run 1
     for (const bool read_first : {true, false}) {
-      Life life;
+      RestartedController life;
       life.there = {{kSource, paused_postcopy}, {kTarget, running_postcopy}};
       ports::SavedMigration move = move_of(SavedStage::moving);
       move.source_domain_id = run;
@@ -405,7 +405,7 @@ TEST_CASE(
 }
 
 TEST_CASE("reconciler: killed, then somebody moves it on and loses it: the remains are reported") {
-  Life life;
+  RestartedController life;
   life.there = {{kTarget, paused_postcopy_failed}};
   life.read(SavedStage::moving);
   life.meet_all();
@@ -417,7 +417,7 @@ TEST_CASE("reconciler: killed, then somebody moves it on and loses it: the remai
 
 TEST_CASE(
     "reconciler: it arrives, then both hosts lose power: not started from its old definition") {
-  Life life;
+  RestartedController life;
   find_own_postcopy(life);
   life.there = {{kSource, shut_off}, {kTarget, shut_off}};
   life.turn({input::DomainEvent{{kTarget, kVm, ports::DomainEvent::resumed_migrated}}});
@@ -428,7 +428,7 @@ TEST_CASE(
 
 TEST_CASE(
     "reconciler: an earlier controller reported a loss, and the remains are still there: told") {
-  Life life;
+  RestartedController life;
   life.there = {{kSource, shut_off}, {kTarget, running_postcopy_failed}};
   life.meet_all();
   life.read(SavedStage::lost);
@@ -439,7 +439,7 @@ TEST_CASE(
 
 TEST_CASE(
     "reconciler: shut down on its target, while its source still has a part: it ran last there") {
-  Life life;
+  RestartedController life;
   find_own_postcopy(life);
   life.there = {{kSource, paused_postcopy_failed}, {kTarget, shut_off}};
   life.endings[kTarget] = ports::ShutoffReason::shut_down;
@@ -449,7 +449,7 @@ TEST_CASE(
 }
 
 TEST_CASE("reconciler: saved on its target, while its source still has a part: it ran last there") {
-  Life life;
+  RestartedController life;
   find_own_postcopy(life);
   life.there = {{kSource, paused_postcopy_failed}, {kTarget, shut_off}};
   life.endings[kTarget] = ports::ShutoffReason::saved;
@@ -462,7 +462,7 @@ TEST_CASE("reconciler: saved on its target, while its source still has a part: i
 }
 
 TEST_CASE("reconciler: killed, then paused, saved and restored on its target: it has arrived") {
-  Life life;
+  RestartedController life;
   life.there = {{kTarget, paused_migrating}};
   life.jobs = false;
   life.read(SavedStage::moving);
@@ -475,7 +475,7 @@ TEST_CASE("reconciler: killed, then paused, saved and restored on its target: it
 }
 
 TEST_CASE("reconciler: somebody ends and undefines the remains on the target: not started again") {
-  Life life;
+  RestartedController life;
   life.there = {{kSource, paused_postcopy}, {kTarget, running_postcopy}};
   life.read(SavedStage::moving);
   life.meet_all();
@@ -492,7 +492,7 @@ TEST_CASE("reconciler: somebody ends and undefines the remains on the target: no
 }
 
 TEST_CASE("reconciler: paused and saved during its migration, restored after it: complete") {
-  Life life;
+  RestartedController life;
   life.there = {{kSource, paused_migrating}};
   life.jobs = false;
   life.read(SavedStage::vanished);

@@ -1,7 +1,7 @@
 // VMs that are shut off: where nemuri lists them, and when `nemuri start` starts them.
 #include <nlohmann/json.hpp>
 
-#include "actors/pool/shut_off.h"
+#include "actors/pool/start_checks.h"
 #include "actors/views/explanation.h"
 #include "tests/actors/people.h"
 

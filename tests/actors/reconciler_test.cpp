@@ -26,7 +26,7 @@ TEST_CASE("reconciler: the way of one VM: overload, distribution, hold, return, 
   REQUIRE(world.run_until([&] { return world.state("s1") == HostState::asleep; }));
   const Path method = world.path("a");
   CHECK(Path(method.begin() + 4, method.end()) ==
-        Path{"running>asking", "asking>waiting", "waiting>moving", "moving>running"});
+        Path{"running>pending", "pending>waiting", "waiting>moving", "moving>running"});
   CHECK(world.migrations().size() == 2);
   CHECK(world.wakes("s2") == 0);
   world.check_replays();

@@ -42,9 +42,11 @@ inline ports::SavedMigration move_of(SavedStage stage) {
 }
 
 /// A reconciler that starts; its hosts, and what is on them, answer by themselves.
-class Life {
+class RestartedController {
  public:
-  explicit Life(Settings settings = pool()) : witness_(settings) { turn({input::Leading{1}}); }
+  explicit RestartedController(Settings settings = pool()) : witness_(settings) {
+    turn({input::Leading{1}});
+  }
 
   void read(std::vector<ports::SavedMigration> moves) {
     turn({input::Leading{1, {}, std::move(moves)}});

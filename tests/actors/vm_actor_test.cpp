@@ -24,7 +24,7 @@ const StayTerms kAny{.hold = 20s};                          ///< a VM never asks
 const StayTerms kBusy{.hold = 20s, .leave_below_pct = 50};  ///< for VMs that need much
 
 /// A VM actor and the time it lives in.
-struct Life {
+struct VmFixture {
   VmActor actor{};
   Settings settings{};
   Instant now{1h};
@@ -37,8 +37,8 @@ struct Life {
   std::optional<VmChanged> uses(std::int64_t mcores) { return on(Measure{Mcores{mcores}, 1}); }
 };
 
-Life running_vm(const HostId& host = kHome, const StayTerms& terms = kBusy) {
-  Life life;
+VmFixture running_vm(const HostId& host = kHome, const StayTerms& terms = kBusy) {
+  VmFixture life;
   life.on(Placed{host, terms});
   life.on(Movable{});
   life.uses(800);
@@ -46,30 +46,30 @@ Life running_vm(const HostId& host = kHome, const StayTerms& terms = kBusy) {
   return life;
 }
 
-Life pending_vm() {
-  Life life = running_vm();
+VmFixture pending_vm() {
+  VmFixture life = running_vm();
   life.uses(499);
   REQUIRE(life.actor.state() == pending);
   return life;
 }
 
 /// Has a ticket for kOther.
-Life waiting_vm(Motive motive = Motive::overload) {
-  Life life = motive == Motive::idle ? pending_vm() : running_vm();
+VmFixture waiting_vm(Motive motive = Motive::overload) {
+  VmFixture life = motive == Motive::idle ? pending_vm() : running_vm();
   life.on(Granted{kOther, motive, kWhy});
   REQUIRE(life.actor.state() == waiting);
   return life;
 }
 
-Life moving_vm(Motive motive = Motive::overload) {
-  Life life = waiting_vm(motive);
+VmFixture moving_vm(Motive motive = Motive::overload) {
+  VmFixture life = waiting_vm(motive);
   life.on(MigrationBegan{});
   REQUIRE(life.actor.state() == moving);
   return life;
 }
 
-Life stranded_vm() {
-  Life life = moving_vm();
+VmFixture stranded_vm() {
+  VmFixture life = moving_vm();
   life.on(Broke{});
   REQUIRE(life.actor.state() == stranded);
   return life;
@@ -88,7 +88,7 @@ ReasonCode why(const std::optional<VmChanged>& change) {
 }  // namespace
 
 TEST_CASE("vm: unknown: waits for its place, its agent's word and its first window") {
-  Life life;
+  VmFixture life;
   CHECK_FALSE(life.uses(100));
   CHECK(why(life.on(Placed{kHome, kAny})) == ReasonCode::first_seen);
   CHECK(life.actor.state() == unknown);
@@ -99,7 +99,7 @@ TEST_CASE("vm: unknown: waits for its place, its agent's word and its first wind
 }
 
 TEST_CASE("vm: unknown: first seen where a migration brought it: held from then on") {
-  Life life;
+  VmFixture life;
   life.on(Placed{.host = kHome, .terms = kBusy, .moved = true});
   life.on(Movable{});
   life.uses(100);
@@ -110,7 +110,7 @@ TEST_CASE("vm: unknown: first seen where a migration brought it: held from then 
 }
 
 TEST_CASE("vm: unknown: seen on another host: stays unknown there") {
-  Life life;
+  VmFixture life;
   life.on(Placed{kHome, kAny});
   CHECK(to(life.on(Placed{kOther, kAny})) == unknown);
   CHECK(life.actor.host() == kOther);
@@ -118,35 +118,35 @@ TEST_CASE("vm: unknown: seen on another host: stays unknown there") {
 
 TEST_CASE("vm: found on its way: moving, and then at rest where its migration ended") {
   const FoundMoving found{kHome, kAny, kOther, {.code = ReasonCode::adopted}};
-  Life life;
+  VmFixture life;
   CHECK(life.on(found)->to == moving);
   CHECK(life.actor.host() == kHome);
   CHECK(life.actor.target() == kOther);
   CHECK_FALSE(life.on(Placed{kOther, kAny}));
 
-  Life unlisted = life;
+  VmFixture unlisted = life;
   CHECK(unlisted.on(CameTo{kOther, kAny, {}})->to == unknown);
   unlisted.uses(500);
   CHECK(unlisted.on(Movable{})->to == running);
 
   life.on(Movable{});
-  Life back = life;
+  VmFixture back = life;
   CHECK(back.on(MoveFailed{})->to == running);
   CHECK(back.actor.target().text.empty());
   CHECK(back.actor.fixed(back.now));  // held, and left alone
-  Life broken = life;
+  VmFixture broken = life;
   CHECK(broken.on(Broke{})->to == stranded);
   CHECK(life.on(CameTo{kOther, kAny, {}})->to == running);
 }
 
 TEST_CASE("vm: running: a ticket that the policy asked for is followed") {
-  const Life life = waiting_vm();
+  const VmFixture life = waiting_vm();
   CHECK(life.actor.target() == kOther);
   CHECK(life.actor.motive() == Motive::overload);
 }
 
 TEST_CASE("vm: held after it arrived, till the hold is over") {
-  Life life = moving_vm();
+  VmFixture life = moving_vm();
   const auto came = life.on(CameTo{kOther, kBusy, {}});
   CHECK(to(came) == running);
   CHECK(came->reason.clears_at == life.now + 20s);
@@ -161,7 +161,7 @@ TEST_CASE("vm: held after it arrived, till the hold is over") {
 }
 
 TEST_CASE("vm: stayed: left alone, longer after each failure") {
-  Life life = running_vm();
+  VmFixture life = running_vm();
   Duration expected = life.settings.migration.cool_down;
   for (int failure = 1; failure < 20; ++failure) {
     life.on(Granted{kOther, Motive::overload, kWhy});
@@ -176,14 +176,14 @@ TEST_CASE("vm: stayed: left alone, longer after each failure") {
 }
 
 TEST_CASE("vm: broke in postcopy: stranded, till it heals or is found where it was") {
-  Life healed = stranded_vm();
+  VmFixture healed = stranded_vm();
   CHECK_FALSE(healed.on(Granted{kThird, Motive::overload, kWhy}));
   CHECK(to(healed.on(CameTo{kOther, kBusy, {}})) == running);
   CHECK(to(stranded_vm().on(MoveFailed{})) == running);
 }
 
 TEST_CASE("vm: below its host's threshold: asks to leave; at it, or not covered: stays") {
-  Life life = running_vm();
+  VmFixture life = running_vm();
   CHECK_FALSE(life.uses(500));
   CHECK_FALSE(life.on(Measure{}));
   const auto asks = life.uses(499);
@@ -192,13 +192,13 @@ TEST_CASE("vm: below its host's threshold: asks to leave; at it, or not covered:
 }
 
 TEST_CASE("vm: the threshold is a share of its vCPUs") {
-  Life life = running_vm();
+  VmFixture life = running_vm();
   CHECK_FALSE(life.on(Measure{Mcores{2'000}, 4}));
   CHECK(to(life.on(Measure{Mcores{1'999}, 4})) == pending);
 }
 
 TEST_CASE("vm: where no threshold is set, it never asks, until one is") {
-  Life life = running_vm(kHome, kAny);
+  VmFixture life = running_vm(kHome, kAny);
   CHECK_FALSE(life.uses(1));
   CHECK_FALSE(life.actor.listens());
   CHECK_FALSE(life.on(kBusy));
@@ -206,7 +206,7 @@ TEST_CASE("vm: where no threshold is set, it never asks, until one is") {
 }
 
 TEST_CASE("vm: pending: the host where it waits is remembered") {
-  Life life = pending_vm();
+  VmFixture life = pending_vm();
   CHECK(life.actor.asks_at());
   CHECK(to(life.on(Queued{kOther, Motive::idle, {}})) == pending);
   CHECK(life.actor.target() == kOther);
@@ -222,7 +222,7 @@ TEST_CASE("vm: needs much again before it moves: stays, and not once it moves") 
 }
 
 TEST_CASE("vm: pending: refused: says why once, asks again after a second") {
-  Life life = pending_vm();
+  VmFixture life = pending_vm();
   CHECK(to(life.on(Refused{{.code = ReasonCode::cpu_does_not_fit}})) == pending);
   CHECK(life.actor.asks_at() == life.now + 1s);
   life.now += 1s;
@@ -240,7 +240,7 @@ TEST_CASE("vm: waiting: refused before it moved: at rest; not once it moves") {
 
 TEST_CASE("vm: waiting: its ticket expires: it prefers other hosts, but not after other refusals") {
   for (const ReasonCode code : {ReasonCode::ticket_expired, ReasonCode::host_unusable}) {
-    Life life = waiting_vm();
+    VmFixture life = waiting_vm();
     const HostId target = life.actor.target();
     life.on(Refused{{.code = code}});
     CHECK(life.actor.failed_to_reach(target) == (code == ReasonCode::ticket_expired));
@@ -248,14 +248,14 @@ TEST_CASE("vm: waiting: its ticket expires: it prefers other hosts, but not afte
 }
 
 TEST_CASE("vm: in the queue for a move that the policy wants: refused: at rest") {
-  Life life = running_vm();
+  VmFixture life = running_vm();
   CHECK(to(life.on(Queued{kOther, Motive::drain, kWhy})) == pending);
   CHECK(to(life.on(Refused{kWhy})) == running);
 }
 
 // libvirt's word on it is the only one there is: no migration of ours will correct it later.
 TEST_CASE("vm: moved by somebody else: it is where libvirt says, and held there") {
-  for (Life life : {running_vm(), pending_vm(), waiting_vm()}) {
+  for (VmFixture life : {running_vm(), pending_vm(), waiting_vm()}) {
     CHECK(why(life.on(Placed{kThird, kAny})) == ReasonCode::moved_by_operator);
     CHECK(life.actor.state() == running);
     CHECK(life.actor.host() == kThird);
@@ -265,13 +265,13 @@ TEST_CASE("vm: moved by somebody else: it is where libvirt says, and held there"
 }
 
 TEST_CASE("vm: seen on both ends of its own migration: no event") {
-  Life life = moving_vm();
+  VmFixture life = moving_vm();
   CHECK_FALSE(life.on(Placed{kOther, kAny}));
   CHECK(life.actor.host() == kHome);
 }
 
 TEST_CASE("vm: can't be moved: unmanaged in any state in which nothing moves it") {
-  for (Life life : {running_vm(), pending_vm(), waiting_vm()}) {
+  for (VmFixture life : {running_vm(), pending_vm(), waiting_vm()}) {
     CHECK(to(life.on(Movable{kUnmovable})) == unmanaged);
     CHECK(life.actor.waits(life.now) == kUnmovable);
     CHECK(to(life.on(Movable{})) == unknown);
@@ -279,21 +279,21 @@ TEST_CASE("vm: can't be moved: unmanaged in any state in which nothing moves it"
 }
 
 TEST_CASE("vm: can't be moved, says its agent while it moves: unmanaged once it arrived") {
-  Life life = moving_vm();
+  VmFixture life = moving_vm();
   CHECK_FALSE(life.on(Movable{kUnmovable}));
   life.on(CameTo{kOther, kAny, {}});
   CHECK(to(life.on(Tick{})) == unmanaged);
 }
 
 TEST_CASE("vm: unmanaged: moved by somebody else: stays so, on the other host") {
-  Life life = running_vm();
+  VmFixture life = running_vm();
   life.on(Movable{kUnmovable});
   CHECK(to(life.on(Placed{kOther, kAny})) == unmanaged);
   CHECK(life.actor.host() == kOther);
 }
 
 TEST_CASE("vm: a backup does not shorten its stay after `nemuri migrate`") {
-  Life life = moving_vm(Motive::asked);
+  VmFixture life = moving_vm(Motive::asked);
   life.on(CameTo{kOther, {.hold = 20s, .manual_hold = 10min}, {}});
   const Instant until = life.now + 10min;
   CHECK(to(life.on(Movable{kUnmovable})) == unmanaged);
@@ -302,7 +302,8 @@ TEST_CASE("vm: a backup does not shorten its stay after `nemuri migrate`") {
 }
 
 TEST_CASE("vm: vanished: gone from any state, for good") {
-  for (Life life : {Life{}, running_vm(), pending_vm(), waiting_vm(), moving_vm(), stranded_vm()}) {
+  for (VmFixture life :
+       {VmFixture{}, running_vm(), pending_vm(), waiting_vm(), moving_vm(), stranded_vm()}) {
     CHECK(to(life.on(Vanished{})) == gone);
     CHECK_FALSE(life.on(Vanished{}));
     CHECK_FALSE(life.on(Placed{kOther, kAny}));
@@ -311,14 +312,15 @@ TEST_CASE("vm: vanished: gone from any state, for good") {
 
 namespace {
 
-std::optional<VmChanged> goes(Life& life, const HostId& to, const StayTerms& terms, Motive motive) {
+std::optional<VmChanged> goes(VmFixture& life, const HostId& to, const StayTerms& terms,
+                              Motive motive) {
   life.on(Granted{to, motive, kWhy});
   life.on(MigrationBegan{});
   return life.on(CameTo{to, terms, {}});
 }
 
 /// Out because of an overload, then back because it needs little.
-void go_round(Life& life) {
+void go_round(VmFixture& life) {
   goes(life, kOther, kBusy, Motive::overload);
   life.now = std::max(life.now, life.actor.free_at());
   life.on(Tick{});  // may say that it flaps
@@ -331,7 +333,7 @@ void go_round(Life& life) {
 }  // namespace
 
 TEST_CASE("vm: out and back too often within the window: said once, and its end once") {
-  Life life = running_vm(kHome, kAny);
+  VmFixture life = running_vm(kHome, kAny);
   for (int trip = 1; trip < 12; ++trip) {
     go_round(life);
     CHECK_FALSE(life.on(Tick{}));
@@ -349,7 +351,7 @@ TEST_CASE("vm: out and back too often within the window: said once, and its end 
 }
 
 TEST_CASE("vm: it flaps: stays on its server node for longer each time, up to the longest") {
-  Life life = running_vm(kHome, kAny);
+  VmFixture life = running_vm(kHome, kAny);
   for (int trip = 1; trip <= 12; ++trip)
     go_round(life);
   REQUIRE(why(life.on(Tick{})) == ReasonCode::ping_pong);
@@ -372,7 +374,7 @@ TEST_CASE("vm: it flaps: stays on its server node for longer each time, up to th
 }
 
 TEST_CASE("vm: it flaps: what is longer ago than remembered counts no more") {
-  Life life = running_vm(kHome, kAny);
+  VmFixture life = running_vm(kHome, kAny);
   life.settings.flapping = {.trips = 2, .window = 1h};
   for (int trip = 1; trip <= 5; ++trip)
     go_round(life);  // three of them too often
@@ -383,7 +385,7 @@ TEST_CASE("vm: it flaps: what is longer ago than remembered counts no more") {
 }
 
 TEST_CASE("vm: out and back as often as it likes: not watched if conf.yaml says so") {
-  Life life = running_vm(kHome, kAny);
+  VmFixture life = running_vm(kHome, kAny);
   life.settings.flapping.trips = 0;
   for (int trip = 1; trip <= 50; ++trip) {
     go_round(life);
@@ -392,7 +394,7 @@ TEST_CASE("vm: out and back as often as it likes: not watched if conf.yaml says 
 }
 
 TEST_CASE("vm: moved to and fro by an operator, or a return that failed: no trip") {
-  Life life = running_vm(kHome, kAny);
+  VmFixture life = running_vm(kHome, kAny);
   life.settings.flapping = {.trips = 2};
   for (int i = 0; i < 5; ++i) {
     life.on(Placed{kOther, kBusy});
@@ -444,7 +446,7 @@ VmEvent any_event(Dice& dice) {
 TEST_CASE("vm: snapshot: from any of them the rest of the run comes out the same") {
   for (std::uint64_t seed = 0; seed < 20; ++seed) {
     Dice dice{seed};
-    Life live, again;
+    VmFixture live, again;
     for (int i = 0; i < 300; ++i) {
       again = live;
       again.actor = restored(live.actor);

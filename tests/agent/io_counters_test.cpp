@@ -85,6 +85,6 @@ TEST_CASE("I/O: rates") {
   }
   SUBCASE("stay within what the controller accepts") {
     rate.add({1'001ms, {{"a", {INT64_MAX}}, {"b", {INT64_MAX}}}});
-    CHECK(rate.if_newer_than(0s) == Io{actors::kMostAmount});
+    CHECK(rate.if_newer_than(0s) == Io{actors::kMaxAmount});
   }
 }

@@ -29,13 +29,13 @@ std::string text(const PowerAction& action) {
 
 /// A keeper, its time, and what it has asked for, as text: "accepted 1-0, down".
 struct Bench {
-  SuspendMachine keeper{Duration{10'000}};
+  SuspendMachine machine{Duration{10'000}};
   Instant now{};
   int look = 0;
 
   std::string on(const PowerEvent& event) {
     std::string all;
-    for (const PowerAction& action : keeper.on(now, event)) {
+    for (const PowerAction& action : machine.on(now, event)) {
       if (const auto* asked = std::get_if<CheckSleep>(&action)) look = asked->look;
       all += (all.empty() ? "" : ", ") + text(action);
     }
@@ -77,7 +77,7 @@ TEST_CASE("power: a VM that comes while the host falls asleep: the controller is
 TEST_CASE("power: the whole way: down and up again") {
   Bench bench;
   bench.to_asleep();
-  const auto actions = bench.keeper.on(bench.now, SleepEnded{{}, Duration{5'000}});
+  const auto actions = bench.machine.on(bench.now, SleepEnded{{}, Duration{5'000}});
   REQUIRE(actions.size() == 2);
   CHECK(text(actions[0]) == "up after sleep");
   CHECK(text(actions[1]) == "resumed 1-0");
@@ -105,13 +105,13 @@ TEST_CASE("power: looking: it would not go down, or not be woken: unable, never 
 
 TEST_CASE("power: the host's own clock: as the order says, or the later one's") {
   Bench bench;
-  const auto first = bench.keeper.on(bench.now, SuspendAsked{kCommand, {Duration{60'000}}});
+  const auto first = bench.machine.on(bench.now, SuspendAsked{kCommand, {Duration{60'000}}});
   CHECK(std::get<CheckSleep>(first.at(0)).plan.wake_after == Duration{60'000});
-  const auto second = bench.keeper.on(bench.now, SuspendAsked{kOther, {Duration{90'000}}});
+  const auto second = bench.machine.on(bench.now, SuspendAsked{kOther, {Duration{90'000}}});
   CHECK(std::get<CheckSleep>(second.at(1)).plan.wake_after == Duration{90'000});
-  (void)bench.keeper.on(bench.now, SleepChecked{2, Presence::quiet, ""});
-  (void)bench.keeper.on(bench.now, AckHeard{kOther});
-  const auto sleep = bench.keeper.on(bench.now, SleepChecked{3, Presence::quiet, ""});
+  (void)bench.machine.on(bench.now, SleepChecked{2, Presence::quiet, ""});
+  (void)bench.machine.on(bench.now, AckHeard{kOther});
+  const auto sleep = bench.machine.on(bench.now, SleepChecked{3, Presence::quiet, ""});
   CHECK(std::get<Sleep>(sleep.at(0)).plan.wake_after == Duration{90'000});
 }
 
@@ -134,10 +134,10 @@ TEST_CASE("power: looking: a later suspend takes its place and is looked at anew
 TEST_CASE("power: waiting for ack: none in time: up, unable") {
   Bench bench;
   bench.to_waiting();
-  CHECK(bench.keeper.deadline() == bench.now + Duration{10'000});
+  CHECK(bench.machine.deadline() == bench.now + Duration{10'000});
   CHECK(bench.wait(Duration{9'999}).empty());
   CHECK(bench.wait(Duration{1}) == "up, refused 1-0 unable");
-  CHECK(!bench.keeper.deadline());
+  CHECK(!bench.machine.deadline());
 }
 
 TEST_CASE("power: waiting for ack: another order's ack: goes on waiting") {

@@ -39,11 +39,11 @@ ChaosOutcome run_chaos(ChaosSeed seed) {
   });
   ChaosOutcome out;
   out.unsettled = come_to_rest(run, scenario);
-  out.broken = run.referee().broken();
+  out.broken = run.checker().broken();
   out.journal_hash = hash.value();
   out.faults = std::ssize(scenario.faults);
-  out.migrations = run.referee().migrations();
-  out.suspends = run.referee().suspends();
+  out.migrations = run.checker().migrations();
+  out.suspends = run.checker().suspends();
   out.lost = std::ranges::count(run.models().world().vms(), true, &Vm::lost);
   return out;
 }
@@ -143,7 +143,7 @@ TEST_CASE("chaos: the same seed: the same journal, to the byte; another one: ano
 TEST_CASE("chaos: a seed runs the same with and without a journal") {
   for (const std::int64_t number : {1, 2, 3, 4, 5, 381'614'838}) {
     INFO(chaos_command({number, kRate}));
-    const auto energy = [&](const RunWishes& wishes) {
+    const auto energy = [&](const RunOptions& wishes) {
       return run(chaos_scenario({number, kRate}), RunKind::postcopy, wishes).summary.energy.mj;
     };
     CHECK(energy({}) == energy({.on_entry = [](const auto&, const auto&) {}}));

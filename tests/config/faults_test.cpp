@@ -154,7 +154,7 @@ const std::vector<Broken> kMoreHosts{
 };
 
 // Each is the list of a host's ways, in the fourth line from column 37 on.
-const std::vector<Broken> kWays{
+const std::vector<Broken> kMethods{
     {"no MAC", "wol: {mac: 52-54, broadcast: 10.0.0.255}",
      "4:49: hosts.h1.wake[1].wol.mac: '52-54' is not a MAC address; expected one such as"},
     {"MAC of a group", "wol: {mac: '01:00:5e:00:00:01', broadcast: 10.0.0.255}",
@@ -243,7 +243,7 @@ TEST_CASE("config: one fault in a host: its place, the host and advice") {
 }
 
 TEST_CASE("config: one fault in a wake method: its place, the way and advice") {
-  for (const Broken& broken : kWays)
+  for (const Broken& broken : kMethods)
     check(broken, kHosts + "  - {name: h1, role: server, wake: [{" + broken.text + "}]}\n");
 }
 

@@ -152,8 +152,8 @@ vms:
   - {name: a, on: h1, memory: 1GiB, load: [{at: 0s, cpu: 1%}]}
   - {name: b, on: h1, memory: 1GiB, load: [{at: 0s, cpu: 90%}]})"));
   experiments::Simulation run{scenario, {.journal = false}};
-  const actors::EnergyBooks books{{}};
-  tools::daemon::Requests requests{run.loop(), run.controller(), books, [](actors::Json&) {},
+  const actors::EnergyAccounts accounts{{}};
+  tools::daemon::Requests requests{run.loop(), run.controller(), accounts, [](actors::Json&) {},
                                    "/proc/no-file-for-pauses"};
   std::istringstream lines{std::string{text}};
   std::string line;

@@ -124,7 +124,7 @@ TEST_CASE_FIXTURE(
 
 TEST_CASE_FIXTURE(
     TwoHosts, "control lane: thousands of calls to one host: another one is served all the same") {
-  constexpr std::size_t kCalls = drivers::libvirt::kMostWaiting + 100;
+  constexpr std::size_t kCalls = drivers::libvirt::kMaxWaiting + 100;
   ControlQueue patient{scope, LibvirtSettings{}, [](Owner) {}};  // a busy machine misses 100 ms
   for (std::size_t i = 0; i < kCalls; ++i)
     patient.run<int>(kSick, "looking", Errc::unreachable, hanging.call(), sick.done());

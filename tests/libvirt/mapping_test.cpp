@@ -178,5 +178,5 @@ TEST_CASE("libvirt: an absurd size stays positive, and the sum of a host's VMs f
   using drivers::libvirt::to_figure;
   CHECK(to_figure(2'097'152) == 2'097'152);
   CHECK(to_figure(~0ULL) > 0);
-  CHECK(to_figure(~0ULL) * 4'096 <= actors::kMostAmount);
+  CHECK(to_figure(~0ULL) * 4'096 <= actors::kMaxAmount);
 }

@@ -92,7 +92,7 @@ TEST_CASE("exec alert: more than may run or wait: unreachable at once, the other
   RunningLoop running;
   ExecAlert alert{running.loop, shell("exit 0")};
   std::size_t told = 0, refused = 0;
-  constexpr std::size_t kTooMany = 5, kAll = 1 + kMostAlertsWaiting + kTooMany;
+  constexpr std::size_t kTooMany = 5, kAll = 1 + kMaxAlertsWaiting + kTooMany;
   for (std::size_t i = 0; i < kAll; ++i)
     alert.tell("{}", [&](const Result<Unit>& result) { ++(result.ok() ? told : refused); });
   REQUIRE(running.until([&] { return told + refused == kAll; }, 60s));

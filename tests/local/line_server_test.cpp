@@ -223,13 +223,13 @@ TEST_CASE("tail socket: idle connections take all places: a new client gets one 
   clients.emplace_back(fixture.path).send("{\"op\":\"tail\"}\n");
   REQUIRE(fixture.clients(1));
   fixture.running.run_for(20ms);
-  for (std::size_t i = 1; i < kMostClients; ++i)
+  for (std::size_t i = 1; i < kMaxClients; ++i)
     clients.emplace_back(fixture.path);
-  REQUIRE(fixture.clients(kMostClients));
+  REQUIRE(fixture.clients(kMaxClients));
   Client late{fixture.path};
   late.send("{\"op\":\"status\"}\n");
   REQUIRE(fixture.lines_of(late, 1));
-  CHECK(fixture.server.clients() == kMostClients);
+  CHECK(fixture.server.clients() == kMaxClients);
   fixture.server.publish("event");
   CHECK(fixture.lines_of(clients.front(), 1));  // who had asked for something stays
   Client& oldest_idle = *std::next(clients.begin());

@@ -13,8 +13,8 @@ Instant at(int ms) {
 }
 
 // Batches of ten bytes, one line each, sealed at 1, 2, 3...
-TailLog ten_byte_batches(int count, std::size_t most_bytes) {
-  TailLog log{most_bytes};
+TailLog ten_byte_batches(int count, std::size_t max_bytes) {
+  TailLog log{max_bytes};
   for (int i = 1; i <= count; ++i) {
     log.add("123456789");
     log.seal(at(i));

@@ -90,7 +90,7 @@ TEST_CASE("child: it reads its input: there is none") {
 TEST_CASE("child: it prints more than is kept: cut, and it still ends by itself") {
   const ChildResult result = run({"sh", "-c", "head -c 3000000 /dev/zero; echo done >&2"});
   CHECK(result.good());
-  CHECK(result.out.size() == kMostOutput);
+  CHECK(result.out.size() == kMaxOutput);
   CHECK(result.err == "done\n");
 }
 

@@ -27,7 +27,7 @@ TEST_CASE("amt: read: on, asleep, off") {
        {std::pair{"2", Power::on}, std::pair{"4", Power::asleep}, std::pair{"8", Power::off}}) {
     const Double firmware{"amt_double.py", {"--state", state}};
     Fixture fixture{firmware};
-    CHECK(fixture.way().reads());
+    CHECK(fixture.driver().reads());
     CHECK(fixture.read().value() == power);
     CHECK(firmware.log("change").empty());
   }

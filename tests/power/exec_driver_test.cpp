@@ -16,17 +16,17 @@ namespace {
 
 struct Fixture {
   explicit Fixture(ExecDriver::Commands commands, reactor::Duration limit = 10s)
-      : way(running.loop, std::move(commands), limit) {}
+      : driver(running.loop, std::move(commands), limit) {}
 
   Result<Unit> wake() {
-    return answer_of<Unit>(running, [&](auto done) { way.wake(done); });
+    return answer_of<Unit>(running, [&](auto done) { driver.wake(done); });
   }
   Result<Power> read() {
-    return answer_of<Power>(running, [&](auto done) { way.read(done); });
+    return answer_of<Power>(running, [&](auto done) { driver.read(done); });
   }
 
   RunningLoop running;
-  ExecDriver way;
+  ExecDriver driver;
 };
 
 ExecDriver::Commands shell(const std::string& wake, const std::string& read = {}) {
@@ -65,7 +65,7 @@ TEST_CASE("exec driver: no such command: refused") {
 }
 
 TEST_CASE("exec driver: power states: as printed, anything else is malformed") {
-  CHECK_FALSE(Fixture{shell("true")}.way.reads());
+  CHECK_FALSE(Fixture{shell("true")}.driver.reads());
   CHECK(Fixture{shell("true", "echo on")}.read().value() == Power::on);
   CHECK(Fixture{shell("true", "printf 'asleep \\r\\n'")}.read().value() == Power::asleep);
   CHECK(Fixture{shell("true", "printf off")}.read().value() == Power::off);
@@ -81,8 +81,8 @@ TEST_CASE("exec driver: it goes while its command runs: that is killed, and nobo
   int pid = 0;
   bool told = false;
   {
-    ExecDriver way{running.loop, shell("echo $$ > " + file + "; exec sleep 1000"), 100s};
-    way.wake([&](const Result<Unit>&) { told = true; });
+    ExecDriver driver{running.loop, shell("echo $$ > " + file + "; exec sleep 1000"), 100s};
+    driver.wake([&](const Result<Unit>&) { told = true; });
     REQUIRE(running.until([&] { return (std::ifstream{file} >> pid) && pid > 0; }));
   }
   CHECK(running.until([&] { return !alive(pid); }));

@@ -57,7 +57,7 @@ TEST_CASE_TEMPLATE("http drivers: a driver that goes with a call in flight: drop
   Fixture fixture{bmc};
   int called = 0;
   for (const auto wait : {0ms, 50ms}) {
-    fixture.way().wake([&](const Result<Unit>&) { ++called; });
+    fixture.driver().wake([&](const Result<Unit>&) { ++called; });
     fixture.running.run_for(wait);
     const Stopwatch watch;
     fixture.way_.reset();

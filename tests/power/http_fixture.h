@@ -18,19 +18,20 @@ struct HttpFixture {
     settings.limit = limit;
   }
 
-  PowerDriver& way() {
+  PowerDriver& driver() {
     if (!way_) way_ = std::make_unique<PowerDriver>(running.loop, settings);
     return *way_;
   }
   reactor::Result<reactor::Unit> wake() {
-    return answer_of<reactor::Unit>(running, [&](auto done) { way().wake(done); }, kLimit);
+    return answer_of<reactor::Unit>(running, [&](auto done) { driver().wake(done); }, kLimit);
   }
   reactor::Result<drivers::power::Power> read() {
-    return answer_of<drivers::power::Power>(running, [&](auto done) { way().read(done); }, kLimit);
+    return answer_of<drivers::power::Power>(
+        running, [&](auto done) { driver().read(done); }, kLimit);
   }
   reactor::Result<drivers::power::Milliwatts> measure() {
     return answer_of<drivers::power::Milliwatts>(
-        running, [&](auto done) { way().measure(done); }, kLimit);
+        running, [&](auto done) { driver().measure(done); }, kLimit);
   }
 
   static constexpr reactor::Duration kLimit{40'000};

@@ -19,12 +19,12 @@ using Bytes = std::vector<std::uint8_t>;
 
 struct Fixture {
   Result<Unit> wake(const drivers::IpmiSettings& settings) {
-    IpmiDriver way{running.loop, settings};
-    return answer_of<Unit>(running, [&](auto done) { way.wake(done); });
+    IpmiDriver driver{running.loop, settings};
+    return answer_of<Unit>(running, [&](auto done) { driver.wake(done); });
   }
   Result<Power> read(const drivers::IpmiSettings& settings) {
-    IpmiDriver way{running.loop, settings};
-    return answer_of<Power>(running, [&](auto done) { way.read(done); });
+    IpmiDriver driver{running.loop, settings};
+    return answer_of<Power>(running, [&](auto done) { driver.read(done); });
   }
 
   RunningLoop running;
@@ -87,9 +87,9 @@ TEST_CASE("ipmi: power reading: missing for a while, or not supported") {
   Relay relay{fixture.running, bmc.port};
   drivers::IpmiSettings settings = through(relay, bmc.settings());
   settings.limit = 2s;
-  IpmiDriver way{fixture.running.loop, settings};
+  IpmiDriver driver{fixture.running.loop, settings};
   const auto measure = [&] {
-    return answer_of<Milliwatts>(fixture.running, [&](auto done) { way.measure(done); });
+    return answer_of<Milliwatts>(fixture.running, [&](auto done) { driver.measure(done); });
   };
   const auto first = measure();
   INFO((first.ok() ? "" : first.error().detail));
@@ -110,8 +110,8 @@ TEST_CASE("ipmi: power reading: missing for a while, or not supported") {
 TEST_CASE("ipmi: power reading: none, where the BMC has no such command") {
   Fixture fixture;
   const auto measure = [&](const SimBmc& bmc) {
-    IpmiDriver way{fixture.running.loop, bmc.settings()};
-    return answer_of<Milliwatts>(fixture.running, [&](auto done) { way.measure(done); });
+    IpmiDriver driver{fixture.running.loop, bmc.settings()};
+    return answer_of<Milliwatts>(fixture.running, [&](auto done) { driver.measure(done); });
   };
   CHECK(measure(SimBmc{SimBmc::Knows::chassis_only}).error().code == Errc::refused);
 }
@@ -261,8 +261,8 @@ TEST_CASE("ipmi: a way goes in the middle of its call: nobody is told") {
     bool told = false;
     relay.datagrams = 0;
     {
-      IpmiDriver way{fixture.running.loop, through(relay, bmc.settings())};
-      way.read([&](const Result<Power>&) { told = true; });
+      IpmiDriver driver{fixture.running.loop, through(relay, bmc.settings())};
+      driver.read([&](const Result<Power>&) { told = true; });
       fixture.running.until([&] { return relay.datagrams >= messages || told; });
     }
     const bool before = told;
@@ -277,8 +277,8 @@ TEST_CASE("ipmi: two ways to one BMC at once: both are answered") {
   IpmiDriver first{fixture.running.loop, bmc.settings()};
   IpmiDriver second{fixture.running.loop, bmc.settings()};
   int good = 0, answered = 0;
-  for (IpmiDriver* way : {&first, &second})
-    way->read([&](const Result<Power>& result) {
+  for (IpmiDriver* driver : {&first, &second})
+    driver->read([&](const Result<Power>& result) {
       good += result.ok() ? 1 : 0;
       ++answered;
     });

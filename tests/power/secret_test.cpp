@@ -53,8 +53,8 @@ TEST_CASE("secret: one line: with or without a newline, blanks kept") {
   CHECK(read_secret(fixture.file("hunter2\r\n")).value() == "hunter2");
   CHECK(read_secret(fixture.file(" a b \n")).value() == " a b ");
   CHECK(read_secret(fixture.file("hunter2\n", 0400)).value() == "hunter2");
-  CHECK(read_secret(fixture.file(std::string(kLongestSecret, 'x'))).value().size() ==
-        kLongestSecret);
+  CHECK(read_secret(fixture.file(std::string(kMaxSecretBytes, 'x'))).value().size() ==
+        kMaxSecretBytes);
 }
 
 TEST_CASE("secret: a new password: the next use has it") {
@@ -99,7 +99,7 @@ TEST_CASE("secret: what is no file of one line: refused") {
   fixture.says(fixture.file("\n"), "is empty");
   fixture.says(fixture.file("hunter2\nhunter2\n"), "more than one line");
   fixture.says(fixture.file(std::string{"hunter2\0x", 9}), "a zero byte");
-  fixture.says(fixture.file(std::string(kLongestSecret + 1, 'x')), "is longer than 1024 bytes");
+  fixture.says(fixture.file(std::string(kMaxSecretBytes + 1, 'x')), "is longer than 1024 bytes");
 }
 
 TEST_CASE("secret: a name without a slash: a credential of systemd's") {

@@ -202,7 +202,7 @@ TEST_CASE("waker: a dead way holds up nobody who is on another one") {
 TEST_CASE("waker: more than may wait: unreachable at once") {
   Fixture fixture{1};
   fixture.waker.configure(fixture.pool("a"), 1);
-  for (std::size_t i = 0; i < kMostWaiting + 5; ++i)
+  for (std::size_t i = 0; i < kMaxWaiting + 5; ++i)
     fixture.wake();
   CHECK(fixture.running.until([&] { return fixture.answers.size() == 5; }));
   CHECK(fixture.answers.front() == "20000 operations wait already; this one was not begun");

@@ -63,8 +63,8 @@ drivers::WolSettings to(const Receiver& receiver) {
 
 Result<Unit> wake(const drivers::WolSettings& settings) {
   RunningLoop running;
-  WolDriver way{running.loop, settings};
-  return answer_of<Unit>(running, [&](auto done) { way.wake(done); });
+  WolDriver driver{running.loop, settings};
+  return answer_of<Unit>(running, [&](auto done) { driver.wake(done); });
 }
 
 }  // namespace
@@ -98,10 +98,10 @@ TEST_CASE("wol: SecureOn: from its file, anew at each wake; what is no password 
   CHECK(wake(settings).error().code == Errc::refused);
   settings.secure_on_file = secret.write("");
   RunningLoop running;
-  WolDriver way{running.loop, settings};
+  WolDriver driver{running.loop, settings};
   const auto wake_with = [&](const std::string& password) {
     secret.write(password);
-    return answer_of<Unit>(running, [&](auto done) { way.wake(done); });
+    return answer_of<Unit>(running, [&](auto done) { driver.wake(done); });
   };
   for (const char* password : {"hunter2", "0a:0b:0c", "0a:0b:0c:0d:0e", "0a0b0c0d"}) {
     const auto result = wake_with(password);
@@ -131,8 +131,8 @@ TEST_CASE("wol: it goes between two packets: nobody is told, nothing more is sen
   RunningLoop running;
   bool told = false;
   {
-    WolDriver way{running.loop, to(receiver)};
-    way.wake([&](const Result<Unit>&) { told = true; });
+    WolDriver driver{running.loop, to(receiver)};
+    driver.wake([&](const Result<Unit>&) { told = true; });
     REQUIRE(running.until([&] { return !receiver.taken().empty(); }));
   }
   static_cast<void>(receiver.taken());  // more, if this machine was busy

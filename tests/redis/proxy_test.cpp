@@ -122,7 +122,7 @@ TEST_CASE_FIXTURE(ProxyBench, "gate: garbage or a long command ends the connecti
 }
 
 TEST_CASE_FIXTURE(ProxyBench, "gate: the sample of a host with the most VMs passes") {
-  const Fields vms(kMostVms, {std::string(36, 'u'), std::string(60, '1')});
+  const Fields vms(kMaxVms, {std::string(36, 'u'), std::string(60, '1')});
   CHECK(agent("h1").ask(with_fields({"XADD", keys.stats(kHost), "*"}, vms)).starts_with("$"));
 }
 

@@ -96,9 +96,9 @@ inline HostSample sample(std::int64_t seq, const HostId& host = kHost) {
 }
 
 /// "XADD key MAXLEN ~ most * field text..."
-inline std::vector<std::string> xadd(const std::string& key, std::int64_t most,
+inline std::vector<std::string> xadd(const std::string& key, std::int64_t max,
                                      const Fields& fields) {
-  std::vector<std::string> words{"XADD", key, "MAXLEN", "~", std::to_string(most), "*"};
+  std::vector<std::string> words{"XADD", key, "MAXLEN", "~", std::to_string(max), "*"};
   for (const auto& [name, text] : fields) {
     words.push_back(name);
     words.push_back(text);
@@ -147,11 +147,11 @@ struct StoreBench {
   /// The lease is prolonged from now on, too.
   bool renews() {
     const auto left = [&] { return ask({"PTTL", kKeys.lease()}).value().integer; };
-    std::int64_t least = left();
+    std::int64_t min = left();
     return until([&] {
       const auto now = left();
-      least = std::min(least, now);
-      return now > least;
+      min = std::min(min, now);
+      return now > min;
     });
   }
 

@@ -215,9 +215,9 @@ TEST_CASE("store: a host breaks its stream: others are heard; it is named, and b
   StoreBench bench;
   bench.lead();
   bench.say(1);
-  const std::string most = "18446744073709551615";
+  const std::string max = "18446744073709551615";
   for (const std::string& key : {kKeys.stats(kHost), kKeys.replies(kHost)})
-    REQUIRE(bench.ask({"XADD", key, "MAXLEN", "0", most + "-" + most, "a", "b"}).ok());
+    REQUIRE(bench.ask({"XADD", key, "MAXLEN", "0", max + "-" + max, "a", "b"}).ok());
   CHECK_FALSE(bench.ask(xadd(kKeys.stats(kHost), 100, encode_stats(sample(2)))).ok());
   bench.say(1, kOther);
   const Reconciler& reconciler = bench.reconciler;

@@ -48,7 +48,7 @@ Scenario four_on_eight(const std::vector<Override>& overrides = {}) {
   return std::get<Scenario>(read_scenario(kFourOnEight, overrides));
 }
 
-struct Last final : Audience {
+struct Last final : Observer {
   void second_over(const Second& second) override { seconds.push_back(second); }
   void migration_over(const MigrationRecord&) override {}
   std::vector<Second> seconds;
@@ -129,8 +129,8 @@ TEST_CASE("baseline ideal: no placement on unequal hosts needs less power") {
     std::int64_t best = INT64_MAX;
     for (std::size_t placement = 0; placement < 256; ++placement)
       best = std::min(best, power_of(pool, wanted, placement).value_or(best));
-    const PowerFloor::Least least = PowerFloor{pool}.at(wanted);
-    CHECK(least.awake_mw + least.load_mw <= best + 5);  // each host's power is rounded down
+    const PowerFloor::Least min = PowerFloor{pool}.at(wanted);
+    CHECK(min.awake_mw + min.load_mw <= best + 5);  // each host's power is rounded down
   }
 }
 

@@ -42,7 +42,7 @@ std::string tail_of(const std::string& mode, const std::string& fault,
   const auto keep = [&](const std::string& line) { out += tests::plain_text(line) + "\n"; };
   Simulation run{scenario, {.journal = false, .tail = keep}};
   run.run_until(Instant{scenario.length});
-  for (const std::string& broken : run.referee().broken())
+  for (const std::string& broken : run.checker().broken())
     out += "BROKEN " + broken + "\n";
   return out;
 }

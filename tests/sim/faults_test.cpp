@@ -31,7 +31,7 @@ std::string tail_with(const std::string& faults, Duration end = Duration{60'000}
   const auto keep = [&](const std::string& line) { out += tests::plain_text(line) + "\n"; };
   Simulation run{std::get<Scenario>(read), {.journal = false, .tail = keep}};
   run.run_until(Instant{end});
-  for (const std::string& broken : run.referee().broken())
+  for (const std::string& broken : run.checker().broken())
     out += "BROKEN " + broken + "\n";
   return out;
 }

@@ -23,7 +23,7 @@ Scenario load(const std::string& name) {
   return std::get<Scenario>(std::move(loaded));
 }
 
-struct Run final : experiments::Audience {
+struct Run final : experiments::Observer {
   void second_over(const Second& second) override {
     if (second.at > Duration{100'000} && second.at <= Duration{184'000})
       asleep += second.hosts[1].power == drivers::sim::HostPower::asleep ? 1 : 0;
@@ -36,9 +36,9 @@ struct Run final : experiments::Audience {
 
 Run run(const Scenario& scenario) {
   Run out;
-  Simulation simulation{scenario, {.journal = false, .audience = &out}};
+  Simulation simulation{scenario, {.journal = false, .observer = &out}};
   simulation.run_until(Instant{scenario.length});
-  CHECK(simulation.referee().broken().empty());
+  CHECK(simulation.checker().broken().empty());
   return out;
 }
 

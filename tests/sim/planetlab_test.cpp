@@ -33,8 +33,8 @@ TEST_CASE("planetlab: four types of VM by quarter of the trace; what overloads g
   CHECK(scenario.vms[95].memory.count == 613 * 1'024);
   experiments::Simulation run{scenario, {.journal = false}};
   run.run_until(reactor::Instant{scenario.length});
-  CHECK(run.referee().broken().empty());
-  CHECK(run.referee().migrations() > 0);
+  CHECK(run.checker().broken().empty());
+  CHECK(run.checker().migrations() > 0);
 }
 
 TEST_CASE("planetlab: without a trace: said how to give one") {

@@ -97,7 +97,7 @@ TEST_CASE("scenario: each: the expected journal, twice, and its replays agree") 
       const auto collect = [&](const std::string& line) { lines.push_back(plain_text(line)); };
       Simulation run{scenario, {.tail = collect}};
       run.run_until(Instant{scenario.length});
-      CHECK(joined(run.referee().broken()) == "");
+      CHECK(joined(run.checker().broken()) == "");
       compare_with_expected(folder, lines);
       check_no_chatter(lines, scenario.length);
       replay_everything(run.models().store());

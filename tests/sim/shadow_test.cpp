@@ -98,13 +98,13 @@ TEST_CASE("shadow: a dry run predicts the savings within 5 %, and the migrations
   Simulation acting{scenario_of(text, {}, false), {.journal = false}};
   acting.run_until(dry.now);
   const double saved = joules_of(dry.real) - joules_of(acting);
-  const auto migrations = acting.referee().migrations();
+  const auto migrations = acting.checker().migrations();
   CAPTURE(dry.tail);
   CHECK(saved > joules_of(dry.real) / 10);
   CHECK(static_cast<double>(forecast.saved_j()) / saved ==
         doctest::Approx(1).scale(0).epsilon(0.05));
   CHECK(std::abs(forecast.migrations - migrations) * 4 <= migrations);
-  CHECK(dry.real.referee().migrations() + dry.real.referee().suspends() == 0);
+  CHECK(dry.real.checker().migrations() + dry.real.checker().suspends() == 0);
 }
 
 TEST_CASE("shadow: the tail has each move once, and none to a host without room") {

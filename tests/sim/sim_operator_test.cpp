@@ -36,7 +36,7 @@ class Run {
               .tail = [this](const auto& line) { tail += tests::plain_text(line) + "\n"; }}} {
     const Instant end{Duration{80'000}};
     run_.run_until(end);
-    for (const std::string& broken : run_.referee().broken())
+    for (const std::string& broken : run_.checker().broken())
       tail += "BROKEN " + broken + "\n";
     for (const std::string& wrong : unsettled(run_.models(), run_.reconciler(), end))
       tail += "WRONG " + wrong + "\n";

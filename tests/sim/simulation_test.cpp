@@ -32,7 +32,7 @@ Scenario one_distribution() {
   return std::get<Scenario>(read_scenario(kOneDistribution));
 }
 
-struct Memory final : Audience {
+struct Memory final : Observer {
   void second_over(const Second& second) override { seconds.push_back(second); }
   void migration_over(const MigrationRecord& over) override { migrations.push_back(over); }
 
@@ -40,10 +40,10 @@ struct Memory final : Audience {
   std::vector<MigrationRecord> migrations;
 };
 
-TEST_CASE("simulation: an audience hears each second, and each migration with its downtime") {
+TEST_CASE("simulation: an observer hears each second, and each migration with its downtime") {
   Memory memory;
   const Scenario scenario = one_distribution();
-  Simulation run{scenario, {.audience = &memory}};
+  Simulation run{scenario, {.observer = &memory}};
   run.run_until(Instant{scenario.length});
   REQUIRE(memory.seconds.size() == 121);
   CHECK(memory.seconds[0].at == Duration{0});
@@ -62,7 +62,7 @@ TEST_CASE("simulation: an audience hears each second, and each migration with it
 TEST_CASE("simulation: a second says who got how much, who lacked it and which hosts were on") {
   Memory memory;
   const Scenario scenario = one_distribution();
-  Simulation run{scenario, {.audience = &memory}};
+  Simulation run{scenario, {.observer = &memory}};
   run.run_until(Instant{scenario.length});
   const Second& first = memory.seconds[1];
   CHECK(first.hosts_on == 1);
@@ -101,7 +101,7 @@ TEST_CASE("simulation: a VM's last part of a second on a host is not the host's 
   scenario.link.cpu_per_100mb_s = 0;
   scenario.link.setup = Duration{1'300};
   Memory memory;
-  Simulation run{scenario, {.audience = &memory}};
+  Simulation run{scenario, {.observer = &memory}};
   run.run_until(Instant{scenario.length});
   REQUIRE(memory.migrations.size() == 2);
   const Duration left = memory.migrations[0].ended;
@@ -121,9 +121,9 @@ TEST_CASE("simulation: without a journal the same happens, and nothing is kept")
   const auto into = [](std::vector<std::string>& lines) {
     return [&lines](const std::string& line) { lines.push_back(line); };
   };
-  Simulation run{scenario, {.tail = into(lines_with), .audience = &with}};
+  Simulation run{scenario, {.tail = into(lines_with), .observer = &with}};
   run.run_until(Instant{scenario.length});
-  Simulation bare{scenario, {.journal = false, .tail = into(lines_without), .audience = &without}};
+  Simulation bare{scenario, {.journal = false, .tail = into(lines_without), .observer = &without}};
   bare.run_until(Instant{scenario.length});
   CHECK(lines_without == lines_with);
   CHECK(without.migrations.size() == with.migrations.size());

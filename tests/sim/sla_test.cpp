@@ -5,8 +5,8 @@
 
 #include "reactor/virtual_loop.h"
 #include "tools/sim/experiments/baselines.h"
-#include "tools/sim/experiments/bookkeeper.h"
 #include "tools/sim/experiments/recorder.h"
+#include "tools/sim/experiments/run_totals.h"
 
 using namespace experiments;
 
@@ -47,11 +47,11 @@ struct Watched {
   reactor::VirtualLoop loop;
   World world{loop, scenario};
   Migrator migrator{loop, world, scenario.link};
-  Bookkeeper books;
-  Recorder recorder{world, migrator, {}, books};
+  RunTotals totals;
+  Recorder recorder{world, migrator, {}, totals};
 
   Watched() {
-    migrator.on_end([this](const MigrationRecord& over) { books.migration_over(over); });
+    migrator.on_end([this](const MigrationRecord& over) { totals.migration_over(over); });
     recorder.look(loop.now());
   }
   RunSummary after(int seconds) {
@@ -59,7 +59,7 @@ struct Watched {
       loop.advance(kSecond);
       recorder.look(loop.now());
     }
-    return books.summary();
+    return totals.summary();
   }
 };
 
@@ -86,7 +86,7 @@ TEST_CASE("sla: PDM: what a VM lacks while it migrates: stopped, then waiting fo
   CHECK(*summary.slatah_pct == doctest::Approx(100 * 10 / 120.0));
 }
 
-struct Last final : Audience {
+struct Last final : Observer {
   void second_over(const Second& second) override { last = second; }
   void migration_over(const MigrationRecord&) override {}
   Second last;

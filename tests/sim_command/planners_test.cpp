@@ -14,7 +14,7 @@ using namespace std::chrono_literals;
 using drivers::sim::MigrationRecord;
 using Names = std::vector<std::string>;
 
-struct Migrations final : experiments::Audience {
+struct Migrations final : experiments::Observer {
   void second_over(const experiments::Second& second) override {
     hosts_on = second.hosts_on;
     most_at_once = std::max(most_at_once, second.migrations);
@@ -36,7 +36,7 @@ Migrations run(const std::string& policy, const std::string& yaml, std::int64_t 
   const planners::Setup setup{seed, [](const std::string& why) { FAIL_CHECK(why); }};
   const auto outcome =
       experiments::run(scenario, drivers::sim::RunKind::postcopy,
-                       {.on_entry = {}, .audiences = {&out}, .policies = planners::factory(setup)});
+                       {.on_entry = {}, .observers = {&out}, .policies = planners::factory(setup)});
   CHECK(outcome.broken.empty());
   for (const MigrationRecord& it : out.all)
     out.moves.push_back(scenario.vms[it.vm].name + ">" + scenario.hosts[it.target].plan.name.text);

@@ -71,9 +71,9 @@ TEST_CASE("domain XML: impossible amounts of memory: within bounds") {
   };
   CHECK(size_of_page("1") == 1024 * 1024);
   CHECK(size_of_page("-1") == 0);
-  const std::int64_t most = size_of_page("9223372036854775807");
-  CHECK(most > 0);
-  CHECK(most <= actors::kMostAmount);
+  const std::int64_t max = size_of_page("9223372036854775807");
+  CHECK(max > 0);
+  CHECK(max <= actors::kMaxAmount);
 }
 
 TEST_CASE("domain XML: a local NBD server, or a disk that libvirt does not know, ties the VM") {

@@ -39,8 +39,8 @@ Agent::Agent(reactor::Loop& loop, AgentSettings settings, const drivers::redis::
       settings_(std::move(settings)),
       keys_(settings_.pool),
       slept_so_far_(boottime() - steady_time()),
-      gate_(boot),
-      keeper_(settings_.ack_limit),
+      validator_(boot),
+      suspend_(settings_.ack_limit),
       libvirt_(loop, settings_),
       sleeper_(loop, settings_),
       outbox_([this](const Words& words, drivers::redis::ReplyDone done) {
@@ -53,7 +53,7 @@ Agent::Agent(reactor::Loop& loop, AgentSettings settings, const drivers::redis::
       redis_(loop, endpoint, {[this] { connected(); }, [this](const auto&) { outbox_.down(); }}),
       commands_(loop, redis_, keys_.commands(settings_.host),
                 {[this](std::int64_t epoch) {
-                   gate_.heard(epoch);
+                   validator_.heard(epoch);
                    commands_read_ = true;
                    open_outbox();
                  },
@@ -156,7 +156,7 @@ void Agent::renew_info() {
 }
 
 void Agent::put_info() {
-  info_.epoch = gate_.epoch();
+  info_.epoch = validator_.epoch();
   info_.vms = watch_.inventory();
   outbox_.put_info(write_info(keys_, info_));
 }
@@ -164,10 +164,10 @@ void Agent::put_info() {
 // ---- commands
 
 void Agent::heard(const ReceivedCommand& heard) {
-  const auto epoch = gate_.epoch();
-  const auto why_not = gate_.check(heard.command, heard.age);
+  const auto epoch = validator_.epoch();
+  const auto why_not = validator_.check(heard.command, heard.age);
   drivers::log::info("command {}: {}", heard.id.text, actors::name_of(heard.command.kind));
-  if (gate_.epoch() != epoch && watch_.known()) put_info();
+  if (validator_.epoch() != epoch && watch_.known()) put_info();
   if (why_not)
     refuse(heard, RefusalKind::stale_command, *why_not);
   else
@@ -238,11 +238,11 @@ void Agent::reply(Reply reply) {
 // ---- sleep and resume
 
 void Agent::power(const actors::agent::PowerEvent& event) {
-  const auto deadline = keeper_.deadline();
-  for (const actors::agent::PowerAction& action : keeper_.on(loop_.now(), event))
+  const auto deadline = suspend_.deadline();
+  for (const actors::agent::PowerAction& action : suspend_.on(loop_.now(), event))
     std::visit([this](const auto& held) { act(held); }, action);
-  if (keeper_.deadline() && keeper_.deadline() != deadline)
-    loop_.after(*keeper_.deadline() - loop_.now(), [this] { power(actors::agent::TimePassed{}); });
+  if (suspend_.deadline() && suspend_.deadline() != deadline)
+    loop_.after(*suspend_.deadline() - loop_.now(), [this] { power(actors::agent::TimePassed{}); });
 }
 
 void Agent::act(const actors::agent::CheckSleep& action) {
@@ -296,7 +296,7 @@ void Agent::act(const actors::agent::Sleep& action) {
 // processes. If one appears, the agent tells the controller, which must wake this host.
 void Agent::look_until_asleep() {
   libvirt_.residents(settings_.look_limit, [this](const auto& residents) {
-    if (!keeper_.falls_asleep()) return;
+    if (!suspend_.falls_asleep()) return;
     if (residents.ok() && !residents.value().empty())
       return power(actors::agent::CameLate{residents.value().front()});
     loop_.after(kLookUntilAsleep, [this] { look_until_asleep(); });

@@ -77,9 +77,9 @@ class Agent {
   std::optional<reactor::Duration> manual_grace_;
   reactor::Duration slept_so_far_{};  ///< BOOTTIME minus the clock that stops during a sleep
 
-  actors::agent::CommandValidator gate_;
+  actors::agent::CommandValidator validator_;
   InventoryWatch watch_{settings_.inventory_every};
-  actors::agent::SuspendMachine keeper_;
+  actors::agent::SuspendMachine suspend_;
   LocalLibvirt libvirt_;
   Sleeper sleeper_;
   Outbox outbox_;

@@ -31,7 +31,7 @@ using Connections = std::vector<TcpConnection>;
 
 constexpr std::uint32_t kEstablished = 1U << 1;  // TCP_ESTABLISHED of the kernel's tcp_states.h
 constexpr std::size_t kBuffer = 32'768;          // the kernel sends at most this much at a time
-constexpr timeval kPatience{1, 0};               // timeout; the kernel normally answers at once
+constexpr timeval kNetlinkTimeout{1, 0};         // timeout; the kernel normally answers at once
 
 struct Request {
   nlmsghdr header;
@@ -46,7 +46,7 @@ std::string word(int error) {
 class Netlink {
  public:
   Netlink() : socket_(socket(AF_NETLINK, SOCK_DGRAM | SOCK_CLOEXEC, NETLINK_SOCK_DIAG)) {
-    setsockopt(socket_.get(), SOL_SOCKET, SO_RCVTIMEO, &kPatience, sizeof kPatience);
+    setsockopt(socket_.get(), SOL_SOCKET, SO_RCVTIMEO, &kNetlinkTimeout, sizeof kNetlinkTimeout);
   }
 
   bool ask(const Request& request) const {

@@ -112,11 +112,11 @@ std::optional<actors::ports::InventoryVm> Inspection::summary(const Definitions&
     if (is_backend(resource.kind)) backends.insert(resource.id);
   for (ResourceStatus& status : probe(vm, facts->requirements.name, may_block, Content::unread)) {
     if (!status.backend.empty()) backends.insert(status.backend);
-    if (blocks(status) && attachments.blockers.size() < Attachments::kMost)
+    if (blocks(status) && attachments.blockers.size() < Attachments::kMax)
       attachments.blockers.push_back(std::move(status));
   }
   attachments.backends.assign(backends.begin(), backends.end());
-  attachments.backends.resize(std::min(backends.size(), Attachments::kMost));
+  attachments.backends.resize(std::min(backends.size(), Attachments::kMax));
   const actors::ports::VmRequirements& requirements = facts->requirements;
   return {{requirements.vm, requirements.name, facts->vcpus, requirements.memory, why_unmovable(vm),
            std::move(attachments)}};

@@ -146,7 +146,7 @@ reactor::Result<VmIoCounters> read_vm_io(virConnectPtr connection) {
   return all;
 }
 
-// The controller would refuse the whole sample for a rate above kMostAmount.
+// The controller would refuse the whole sample for a rate above kMaxAmount.
 void IoRate::add(IoCounters now) {
   const std::int64_t ms = (now.t - last_.t).count();
   if (ms <= 0) return;
@@ -157,8 +157,8 @@ void IoRate::add(IoCounters now) {
     for (const auto& [kind, field] : actors::ports::kIoKinds) {
       const std::int64_t from = before->second.*field, to = bytes.*field;
       if (from < 0 || to < from) continue;  // libvirt gives -1 for "unknown"
-      const std::int64_t per_second = std::min(to - from, actors::kMostAmount) * 1'000 / ms;
-      rate_.*field = std::min(rate_.*field + per_second, actors::kMostAmount);
+      const std::int64_t per_second = std::min(to - from, actors::kMaxAmount) * 1'000 / ms;
+      rate_.*field = std::min(rate_.*field + per_second, actors::kMaxAmount);
     }
   }
   last_ = std::move(now);

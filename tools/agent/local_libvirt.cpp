@@ -25,7 +25,7 @@ using reactor::Errc;
 using reactor::Error;
 using reactor::Result;
 
-constexpr auto kFirstPause = 500ms, kLongestPause = 10'000ms;
+constexpr auto kFirstPause = 500ms, kMaxPause = 10'000ms;
 constexpr std::size_t kProbesAtOnce = 4, kProbesWaiting = 16;
 
 std::string last_error() {
@@ -262,7 +262,7 @@ Result<LocalLibvirt::Connection> LocalLibvirt::open() {
   Connection connection{virConnectOpen(uri_.c_str())};
   if (!connection) {
     next_try_ = now + pause_;
-    pause_ = std::min<std::chrono::milliseconds>(pause_ * 2, kLongestPause);
+    pause_ = std::min<std::chrono::milliseconds>(pause_ * 2, kMaxPause);
     return Error{Errc::unreachable, "connecting to libvirt at " + uri_ + ": " + last_error()};
   }
   pause_ = kFirstPause;

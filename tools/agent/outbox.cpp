@@ -94,8 +94,8 @@ void Outbox::put_back(Sent sent) {
 }
 
 void Outbox::trim() {
-  if (replies_.size() > kMostReplies) replies_.pop_front();
-  if (samples_.size() <= kMostSamples) return;
+  if (replies_.size() > kMaxReplies) replies_.pop_front();
+  if (samples_.size() <= kMaxSamples) return;
   samples_.pop_front();
   ++lost_;
 }

@@ -29,7 +29,7 @@ Words write_info(const drivers::redis::Keys& keys, const actors::ports::HostInfo
 
 class Outbox {
  public:
-  static constexpr std::size_t kMostSamples = 60, kMostReplies = 32;
+  static constexpr std::size_t kMaxSamples = 60, kMaxReplies = 32;
   using Send = std::function<void(const Words&, drivers::redis::ReplyDone)>;
 
   explicit Outbox(Send send) : send_(std::move(send)) {}

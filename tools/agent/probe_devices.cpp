@@ -145,10 +145,10 @@ Probed probe_interface(const AgentSettings& settings, const std::string& name) {
 }
 
 Probed probe_servers(const std::string& list) {
-  constexpr std::size_t kMostSockets = 16;
+  constexpr std::size_t kMaxSockets = 16;
   std::vector<reactor::Fd> sockets;
   std::istringstream servers{list};
-  for (std::string server; sockets.size() < kMostSockets && std::getline(servers, server, ',');)
+  for (std::string server; sockets.size() < kMaxSockets && std::getline(servers, server, ',');)
     begin_connecting(server, sockets);
   return any_connects(sockets) ? Probed{} : found(Condition::unavailable, "no connection");
 }

@@ -12,10 +12,10 @@ namespace {
 
 using actors::ports::ResourceKind;
 
-constexpr std::size_t kMostLate = 128, kMostDigests = 4'096;
+constexpr std::size_t kMaxLate = 128, kMaxDigests = 4'096;
 constexpr std::ptrdiff_t kDigestsAtOnce = 2;
 constexpr std::int64_t kSmallFile = 16 << 20;  // bytes; its checksum waits for no other
-constexpr reactor::Duration kLeastTime{20};    // with less, a probe would only be left behind
+constexpr reactor::Duration kMinTime{20};      // with less, a probe would only be left behind
 
 Probed probe_any(const AgentSettings& settings, virConnectPtr libvirt, const Resource& resource) {
   const std::string& id = resource.id;
@@ -90,7 +90,7 @@ Probed Prober::within(Deadline deadline, virConnectPtr libvirt, const Resource& 
                       Content content) {
   const std::string group = std::string{actors::name_of(resource.kind)} + ' ' +
                             resource.id.substr(0, resource.id.rfind('/'));
-  if (deadline - Deadline::clock::now() < kLeastTime || is_blocked(group))
+  if (deadline - Deadline::clock::now() < kMinTime || is_blocked(group))
     return found(Condition::timeout);
   virConnectRef(libvirt);
   const auto job = on_own_thread([settings = settings_,
@@ -110,7 +110,7 @@ Probed Prober::within(Deadline deadline, virConnectPtr libvirt, const Resource& 
 bool Prober::is_blocked(const std::string& group) {
   const std::lock_guard lock{mutex_};
   std::erase_if(late_, has_ended);
-  return late_.contains(group) || late_.size() >= kMostLate;
+  return late_.contains(group) || late_.size() >= kMaxLate;
 }
 
 Probed Prober::digest(Deadline deadline, const Probed& copy) {
@@ -121,7 +121,7 @@ Probed Prober::digest(Deadline deadline, const Probed& copy) {
     if (copy.file->bytes > kSmallFile &&
         std::ranges::count(digests_, false, has_ended) >= kDigestsAtOnce)
       return not_yet;
-    if (digests_.size() >= kMostDigests) std::erase_if(digests_, has_ended);
+    if (digests_.size() >= kMaxDigests) std::erase_if(digests_, has_ended);
     digests_[version] = on_own_thread(
         [settings = settings_, file = *copy.file] { return digest_of(settings, file); });
   }

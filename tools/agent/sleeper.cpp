@@ -19,7 +19,7 @@ namespace {
 using actors::ports::SleepMode;
 using reactor::Duration;
 
-constexpr std::size_t kMostWaiting = 8;  ///< checks that wait for the thread
+constexpr std::size_t kMaxWaiting = 8;  ///< checks that wait for the thread
 constexpr Duration kCarrierAgain{50};
 constexpr Duration kShortestSleep{500};  ///< a shorter sleep counts as failed
 
@@ -177,7 +177,7 @@ void wait_for_carrier(const AgentSettings& settings) {
 }  // namespace
 
 Sleeper::Sleeper(reactor::Loop& loop, const AgentSettings& settings, Clocks clocks)
-    : loop_(loop), settings_(settings), clocks_(std::move(clocks)), pool_(loop, 1, kMostWaiting) {
+    : loop_(loop), settings_(settings), clocks_(std::move(clocks)), pool_(loop, 1, kMaxWaiting) {
   unlink(
       poweroff_mark(settings_).c_str());  // an earlier agent may have asked for a shutdown in vain
 }

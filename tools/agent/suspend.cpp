@@ -76,13 +76,13 @@ int spawn(const std::vector<std::string>& argv, pid_t& pid) {
 // clock, because a sleep can last for days, and the lab's clocks continue while a host is frozen.
 Failure run_command(const std::string& purpose, const std::vector<std::string>& argv) {
   constexpr auto kPause = 20ms;
-  constexpr int kMostPauses = 60s / kPause;
+  constexpr int kMaxPauses = 60s / kPause;
   const std::string name = purpose + " command " + argv.front() + ": ";
   pid_t pid = 0;
   if (const int error = spawn(argv, pid); error != 0) return name + std::strerror(error);
   int status = 0;
   for (int pauses = 0; waitpid(pid, &status, WNOHANG) == 0; ++pauses) {
-    if (pauses == kMostPauses) kill(pid, SIGKILL);
+    if (pauses == kMaxPauses) kill(pid, SIGKILL);
     std::this_thread::sleep_for(kPause);
   }
   if (WIFSIGNALED(status)) return name + "ended by signal " + std::to_string(WTERMSIG(status));

@@ -16,8 +16,8 @@ inline constexpr const char* kConfigFile = "/etc/nemuri/conf.yaml";
 
 /// Prints on stderr why `nemuri COMMAND` failed, and returns the exit code.
 inline int fail(const char* command, const std::string& why, int code = kFailed) {
-  constexpr std::size_t kLongestLine = 4'000;
-  std::fprintf(stderr, "nemuri %s: %s\n", command, actors::clean(why, kLongestLine).c_str());
+  constexpr std::size_t kMaxLineBytes = 4'000;
+  std::fprintf(stderr, "nemuri %s: %s\n", command, actors::clean(why, kMaxLineBytes).c_str());
   return code;
 }
 

@@ -42,8 +42,8 @@ std::string socket_in(const std::string& state_dir) {
 // Ignores the note of another user. Otherwise the user `nemuri` could lead root to a conf.yaml
 // with commands of its choice.
 std::optional<std::string> read_note(const std::string& socket, std::string_view kind) {
-  constexpr std::size_t kLongestNote = 5'000;
-  const auto note = reactor::read_secret_file(socket + kNoteEnd, 022, kLongestNote);
+  constexpr std::size_t kMaxNoteBytes = 5'000;
+  const auto note = reactor::read_secret_file(socket + kNoteEnd, 022, kMaxNoteBytes);
   if (!note.ok() || note.value().owner != geteuid()) return std::nullopt;
   const std::string& text = note.value().text;
   return text.starts_with(kind) ? std::optional{text.substr(kind.size())} : std::nullopt;

@@ -35,7 +35,7 @@ reactor::Result<doctor::Subjects> read_subjects(const std::vector<std::string>& 
       out.running.push_back(word);
       continue;
     }
-    const auto xml = reactor::read_file(word, drivers::xml::kLongestDefinition);
+    const auto xml = reactor::read_file(word, drivers::xml::kMaxDefinitionBytes);
     if (!xml.ok()) return reactor::Error{xml.error().code, word + ": " + xml.error().detail};
     auto facts = drivers::xml::read_domain(xml.value());
     if (!facts)

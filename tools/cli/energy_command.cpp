@@ -65,12 +65,12 @@ void print_row(const char* name, std::int64_t joules, const drivers::EnergySetti
 }
 
 void print_pool(const Joules& all, const drivers::EnergySettings& settings) {
-  const std::int64_t saved = all.all_awake - all.total(), most = all.all_awake - all.ideal;
+  const std::int64_t saved = all.all_awake - all.total(), max = all.all_awake - all.ideal;
   print_row("all hosts awake", all.all_awake, settings);
   print_row("used", all.total(), settings);
   print_row("saved", saved, settings, fmt::format("  {} %", share(saved, all.all_awake)));
   fmt::print("\nnemuri saved {} % of what could be saved under this load.\n",
-             std::min(share(saved, most), kPercent));
+             std::min(share(saved, max), kPercent));
 }
 
 void print_dry_run(const experiments::Savings& savings, const drivers::EnergySettings& settings) {
@@ -110,14 +110,14 @@ void print_hosts(const std::map<std::string, Joules>& hosts) {
 
 // Prints the energy that each VM added to its hosts' idle power, the largest first.
 void print_vms(const std::map<std::string, Joules>& vms, const drivers::EnergySettings& settings) {
-  std::vector<std::pair<std::int64_t, std::string>> most;
+  std::vector<std::pair<std::int64_t, std::string>> max;
   std::int64_t all = 0;
   for (const auto& [vm, joules] : vms) {
-    most.emplace_back(joules.total(), vm);
+    max.emplace_back(joules.total(), vm);
     all += joules.total();
   }
-  std::ranges::sort(most, std::greater{});
-  for (const auto& [joules, vm] : most)
+  std::ranges::sort(max, std::greater{});
+  for (const auto& [joules, vm] : max)
     fmt::print("{:<32}{:>14} {:>4} %{}\n", actors::as_name(vm), kwh(joules), share(joules, all),
                daemon::cost(joules, settings));
   fmt::print("The current hour is added when it ends.\n");

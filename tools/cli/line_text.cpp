@@ -17,12 +17,12 @@ using actors::Json;
 namespace {
 
 // A text may end with long commands for the operator. They must stay whole.
-constexpr std::size_t kLongest = 100'000;
+constexpr std::size_t kMax = 100'000;
 
 std::string text(const Json& line, const char* key) {
   const auto found = line.find(key);
   if (found == line.end() || !found->is_string()) return {};
-  return actors::clean(found->get_ref<const std::string&>(), kLongest);
+  return actors::clean(found->get_ref<const std::string&>(), kMax);
 }
 
 std::string clock_text(const Json& line) {
@@ -59,7 +59,7 @@ std::string shown_name(const Json& entry) {
 }
 
 std::string to_terminal(const Json& line, bool colour) {
-  if (text(line, "type") != "change") return actors::clean(actors::print_json(line), kLongest);
+  if (text(line, "type") != "change") return actors::clean(actors::print_json(line), kMax);
   const std::string from = text(line, "from"), to = text(line, "to");
   const std::string states = from == to ? from : from + " -> " + to;
   const std::string who = text(line, "actor") + " " + shown_name(line);

@@ -29,14 +29,14 @@ Error socket_error(const std::string& what, const std::string& hint) {
 
 }  // namespace
 
-Result<SocketClient> SocketClient::connect(const std::string& path, std::chrono::seconds patience) {
+Result<SocketClient> SocketClient::connect(const std::string& path, std::chrono::seconds timeout) {
   sockaddr_un address{};
   address.sun_family = AF_UNIX;
   if (path.size() >= sizeof address.sun_path)
     return Error{Errc::refused, path + ": this path is too long for a unix socket"};
   std::memcpy(address.sun_path, path.data(), path.size());
   SocketClient client{::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0)};
-  const timeval limit{patience.count(), 0};
+  const timeval limit{timeout.count(), 0};
   for (const int option : {SO_RCVTIMEO, SO_SNDTIMEO})
     setsockopt(client.socket_.get(), SOL_SOCKET, option, &limit, sizeof limit);
   const auto* generic = reinterpret_cast<const sockaddr*>(&address);

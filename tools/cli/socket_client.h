@@ -15,10 +15,10 @@ namespace tools::cli {
 
 class SocketClient {
  public:
-  /// Errors: unreachable (nobody listens there), refused (no permission). `patience`: the time
+  /// Errors: unreachable (nobody listens there), refused (no permission). `timeout`: the time
   /// limit of each call; 0: none.
   static reactor::Result<SocketClient> connect(const std::string& path,
-                                               std::chrono::seconds patience = {});
+                                               std::chrono::seconds timeout = {});
 
   reactor::Result<reactor::Unit> send_line(const std::string& line);
   /// Sends a request and reads its answer. `before` gets the lines of the tail that come first.

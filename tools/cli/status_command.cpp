@@ -26,11 +26,11 @@ std::string cores(const Json& in, const char* key) {
 // The memory that counts as used, and how much the host admits: "5.0/15.5".
 std::string memory_column(const Json& host) {
   constexpr double kKibPerGib = 1 << 20;
-  const double most = host.value("memory_limit_kib", 0.0) / kKibPerGib;
-  if (most == 0) return "-";
-  const int decimals = most < 100 ? 1 : 0;
+  const double max = host.value("memory_limit_kib", 0.0) / kKibPerGib;
+  if (max == 0) return "-";
+  const int decimals = max < 100 ? 1 : 0;
   return fmt::format("{:.{}f}/{:.{}f}", host.value("memory_used_kib", 0.0) / kKibPerGib, decimals,
-                     most, decimals);
+                     max, decimals);
 }
 
 // At most four characters: 999, 1.2k, 34M.
@@ -63,9 +63,9 @@ std::string reason_text(const Json& wait) {
 
 // Every VM waits a little for a core, even on an idle host. So small figures are not shown.
 std::string waits(const Json& in) {
-  constexpr std::int64_t kLeastMcores = 50;
+  constexpr std::int64_t kMinMcores = 50;
   std::string out = in.contains("waits") ? reason_text(in["waits"]) : "";
-  if (in.value("cpu_wait_mcores", std::int64_t{0}) < kLeastMcores) return out;
+  if (in.value("cpu_wait_mcores", std::int64_t{0}) < kMinMcores) return out;
   return cores(in, "cpu_wait_mcores") + " more cores" + (out.empty() ? "" : "; " + out);
 }
 
@@ -124,16 +124,16 @@ void print_power(const Json& status) {
     print_wakes(host.value("name", ""), power,
                 host.value("state", "") + ", " + proof_of(power) +
                     (power.value("reserve", false) ? ", in the reserve" : ""));
-    for (const Json& way : power["wake_methods"])
-      print_wakes("  " + way.value("name", ""), way, "");
+    for (const Json& method : power["wake_methods"])
+      print_wakes("  " + method.value("name", ""), method, "");
   }
 }
 
-/// The width of a column: the longest name plus two spaces, but at least `least`.
-std::size_t column(const Json& list, std::size_t least) {
+/// The width of a column: the longest name plus two spaces, but at least `min`.
+std::size_t column(const Json& list, std::size_t min) {
   for (const Json& one : list)
-    least = std::max(least, shown_name(one).size() + 2);
-  return least;
+    min = std::max(min, shown_name(one).size() + 2);
+  return min;
 }
 
 void print_vms(const Json& status) {

@@ -26,7 +26,8 @@ namespace {
 
 constexpr reactor::Duration kBetweenReads{1'000};
 
-/// Wakes one host: tries its ways in order, then reads its power state. Prints one line at the end.
+/// Wakes one host: tries its methods in order, then reads its power state. Prints one line at the
+/// end.
 class Waking {
  public:
   using Ended = std::function<void(bool sent)>;

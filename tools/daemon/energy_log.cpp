@@ -23,13 +23,13 @@ drivers::energy::MinuteFiles EnergyLog::files(Of of) const {
 // The stream keeps about 64 MiB, which is some days for a small pool.
 reactor::Result<reactor::Unit> EnergyLog::append(
     Of of, const std::vector<actors::ports::EnergyEntry>& lines) {
-  constexpr std::size_t kMostBytes = 64 << 20, kMostUnsent = 60;
+  constexpr std::size_t kMaxBytes = 64 << 20, kMaxUnsent = 60;
   if (lines.empty() || discards_) return reactor::Unit{};
   std::string text = drivers::energy::to_lines(lines);
-  const std::string most = std::to_string(kMostBytes / text.size() + kMostUnsent);
-  unsent_.push_back({"XADD", key_, "MAXLEN", "~", most, "*", "by", name_,
+  const std::string max = std::to_string(kMaxBytes / text.size() + kMaxUnsent);
+  unsent_.push_back({"XADD", key_, "MAXLEN", "~", max, "*", "by", name_,
                      of == Of::vms ? "vms" : "hosts", std::move(text)});
-  if (unsent_.size() > kMostUnsent) unsent_.pop_front();
+  if (unsent_.size() > kMaxUnsent) unsent_.pop_front();
   return files(of).append(lines);
 }
 

@@ -14,7 +14,7 @@ namespace {
 
 constexpr Duration kSecond{1'000}, kHour{3'600'000}, kBetweenPoints{10'000};
 constexpr Duration kRecalled = 4 * 24 * kHour;  // a host may sleep for a long weekend
-constexpr std::size_t kMostPoints = 360;
+constexpr std::size_t kMaxPoints = 360;
 
 /// When the current minute or hour began.
 Duration start_of(Duration period) {
@@ -39,7 +39,7 @@ EnergyRecorder::EnergyRecorder(reactor::Loop& loop, const drivers::EnergySetting
       pool_(std::move(pool)),
       calibrated_(std::move(calibrated)),
       log_(log),
-      books_(settings.watts.model()),
+      accounts_(settings.watts.model()),
       minute_(start_of(kMinute)),
       hour_(start_of(kHour)),
       midnight_(midnight_before(minute_)),
@@ -48,7 +48,7 @@ EnergyRecorder::EnergyRecorder(reactor::Loop& loop, const drivers::EnergySetting
     if (minute.at >= midnight_) earlier_ += minute.joules;
     fits_[minute.name].add(minute.joules);
   });
-  meter.watch(books_);
+  meter.watch(accounts_);
   timer_.start(kSecond, kSecond);
 }
 
@@ -59,7 +59,7 @@ void EnergyRecorder::stop() {
 }
 
 void EnergyRecorder::configure(const drivers::EnergySettings& settings) {
-  books_.configure(settings.watts.model());
+  accounts_.configure(settings.watts.model());
   calibrate_at_ = {};
 }
 
@@ -72,7 +72,7 @@ void EnergyRecorder::calibrate() {
     actors::ports::PowerModel model = fits_[id.text].model(assumed.model());
     model.off = model.asleep == assumed.asleep ? assumed.off : model.asleep;  // a host has one mode
     const Watts watts = Watts::of(model), known = host.watts();
-    books_.calibrate(id, std::move(model));
+    accounts_.calibrate(id, std::move(model));
     if (!near(watts.idle, known.idle) || !near(watts.full, known.full) ||
         !near(watts.asleep, known.asleep))
       calibrated_(id, watts);
@@ -80,26 +80,26 @@ void EnergyRecorder::calibrate() {
 }
 
 actors::ports::Joules EnergyRecorder::today() const {
-  actors::ports::Joules out = books_.sum();
+  actors::ports::Joules out = accounts_.sum();
   out -= at_midnight_;
   return out += earlier_;
 }
 
 void EnergyRecorder::second() {
   if (loop_.now() >= calibrate_at_) calibrate();
-  books_.book(loop_.now(), pool_());
+  accounts_.book(loop_.now(), pool_());
   const Duration now = wall_clock();
-  const bool known = books_.power().all_awake > 0;
+  const bool known = accounts_.power().all_awake > 0;
   if (known && (points_.empty() || now - points_.back().at >= kBetweenPoints)) {
-    points_.push_back({now, books_.power()});
-    if (points_.size() > kMostPoints) points_.pop_front();
+    points_.push_back({now, accounts_.power()});
+    if (points_.size() > kMaxPoints) points_.pop_front();
   }
   if (start_of(kMinute) != minute_) close_minute();
   if (start_of(kHour) != hour_) close_hour();
 }
 
 void EnergyRecorder::close_minute() {
-  const auto minutes = books_.close(minute_);
+  const auto minutes = accounts_.close(minute_);
   minute_ = start_of(kMinute);
   say_if_new(log_.append(EnergyLog::Of::hosts, minutes));
   for (const auto& minute : minutes)
@@ -107,12 +107,12 @@ void EnergyRecorder::close_minute() {
   if (const Duration midnight = midnight_before(minute_);
       std::exchange(midnight_, midnight) != midnight) {
     earlier_ = {};
-    at_midnight_ = books_.sum();
+    at_midnight_ = accounts_.sum();
   }
 }
 
 void EnergyRecorder::close_hour() {
-  say_if_new(log_.append(EnergyLog::Of::vms, books_.close_vms(hour_, pool_())));
+  say_if_new(log_.append(EnergyLog::Of::vms, accounts_.close_vms(hour_, pool_())));
   hour_ = start_of(kHour);
 }
 

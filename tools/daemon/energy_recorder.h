@@ -5,7 +5,7 @@
 #include <deque>
 #include <functional>
 
-#include "actors/energy/books.h"
+#include "actors/energy/accounts.h"
 #include "drivers/settings.h"
 #include "reactor/timer.h"
 #include "tools/daemon/energy_log.h"
@@ -25,13 +25,13 @@ class EnergyRecorder {
   /// Writes the last, incomplete minute and hour, and records no more.
   void stop();
 
-  const actors::EnergyBooks& books() const { return books_; }
+  const actors::EnergyAccounts& accounts() const { return accounts_; }
   /// Energy since midnight, including the time before this controller started.
   actors::ports::Joules today() const;
   /// Power during the last hour, one point every ten seconds.
   struct Point {
     reactor::Duration at;  ///< since 1970
-    actors::EnergyBooks::Power power;
+    actors::EnergyAccounts::Power power;
   };
   const std::deque<Point>& points() const { return points_; }
 
@@ -46,7 +46,7 @@ class EnergyRecorder {
   Pool pool_;
   Calibrated calibrated_;
   EnergyLog& log_;
-  actors::EnergyBooks books_;
+  actors::EnergyAccounts accounts_;
   std::map<std::string, PowerFit> fits_;  ///< by host
   reactor::Instant calibrate_at_{};
   reactor::Duration minute_, hour_, midnight_;

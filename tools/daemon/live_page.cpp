@@ -15,7 +15,7 @@ using drivers::web::Page;
 
 namespace {
 
-constexpr std::size_t kMostLines = 200;
+constexpr std::size_t kMaxLines = 200;
 constexpr reactor::Duration kBetweenViews{1'000};
 
 }  // namespace
@@ -46,7 +46,7 @@ void LivePage::open() {
 
 void LivePage::publish(const std::string& line) {
   lines_.push_back(line);
-  if (lines_.size() > kMostLines) lines_.pop_front();
+  if (lines_.size() > kMaxLines) lines_.pop_front();
   server_.publish("line", line);
 }
 
@@ -56,7 +56,7 @@ std::optional<Page> LivePage::answer(const std::string& path) {
   if (path == "/history") return Page{"application/json", history()};
   if (path == "/metrics")
     return Page{"text/plain; version=0.0.4; charset=utf-8",
-                actors::metrics_of(controller_, energy_.books(), turns_) + peers_.metrics()};
+                actors::metrics_of(controller_, energy_.accounts(), turns_) + peers_.metrics()};
   constexpr std::string_view kExplain = "/explain/";
   return path.starts_with(kExplain) ? explain(path.substr(kExplain.size())) : std::nullopt;
 }
@@ -84,7 +84,7 @@ const std::string& LivePage::history() {
 
 std::string LivePage::view() const {
   Json out =
-      actors::live_view(loop_.now(), controller_.reconciler(), energy_.books(), energy_.today());
+      actors::live_view(loop_.now(), controller_.reconciler(), energy_.accounts(), energy_.today());
   out["savings"] = dry_run_.view();
   return actors::print_json(out);
 }

@@ -20,7 +20,7 @@ class RealHosts final : public PoolHosts {
   RealHosts(reactor::Loop& loop, const Loaded& config, actors::ports::HypervisorListener& domains)
       : loop_(loop),
         meters_(loop),
-        wake_(loop, make_ways(config), config.drivers.wake.operations),
+        wake_(loop, make_power_drivers(config), config.drivers.wake.operations),
         hypervisor_(loop, config.drivers.libvirt, domains) {
     meters_.configure(config.drivers);
     if (config.settings.cloud)
@@ -34,11 +34,11 @@ class RealHosts final : public PoolHosts {
   void configure(const Loaded& config) override {
     meters_.configure(config.drivers);
     hypervisor_.encrypt_between(config.drivers.libvirt.migration_tls);
-    wake_.configure(make_ways(config), config.drivers.wake.operations);
+    wake_.configure(make_power_drivers(config), config.drivers.wake.operations);
   }
 
  private:
-  drivers::power::PoolDrivers make_ways(const Loaded& config) {
+  drivers::power::PoolDrivers make_power_drivers(const Loaded& config) {
     const drivers::WakeSettings& wake = config.drivers.wake;
     drivers::power::PoolDrivers out = drivers::power::make_drivers(loop_, wake);
     for (const actors::HostConfig& host : config.settings.hosts)

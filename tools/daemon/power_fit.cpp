@@ -11,8 +11,8 @@ using actors::Cause;
 using actors::ports::Joules;
 
 constexpr std::int64_t kWholeMinute = 55'000;  // ms; a few seconds may be missing
-constexpr double kLeastMinutes = 10;
-constexpr double kLeastSpread = 0.05;  // standard deviation of the load
+constexpr double kMinMinutes = 10;
+constexpr double kMinSpread = 0.05;  // standard deviation of the load
 
 }  // namespace
 
@@ -42,10 +42,10 @@ void PowerFit::add(const Joules& minute) {
 
 // Least squares.
 std::optional<PowerLine> PowerFit::line() const {
-  if (awake_ < kLeastMinutes) return std::nullopt;
+  if (awake_ < kMinMinutes) return std::nullopt;
   const double load = load_ / awake_, power = power_ / awake_;
   const double spread = load2_ / awake_ - load * load;
-  if (spread < kLeastSpread * kLeastSpread) return std::nullopt;
+  if (spread < kMinSpread * kMinSpread) return std::nullopt;
   const double slope = (both_ / awake_ - load * power) / spread;
   const double rest = power2_ / awake_ - power * power - slope * slope * spread;
   PowerLine out{.idle = power - slope * load,

@@ -8,8 +8,8 @@
 
 #include "actors/base/json.h"
 #include "actors/base/text.h"
-#include "actors/pool/doubt.h"
-#include "actors/pool/shut_off.h"
+#include "actors/pool/blockers.h"
+#include "actors/pool/start_checks.h"
 #include "actors/views/explanation.h"
 #include "actors/views/live_view.h"
 #include "actors/views/status.h"
@@ -57,10 +57,11 @@ bool lasts_longer(const actors::HostRecord& record, std::optional<reactor::Insta
 }  // namespace
 
 Requests::Requests(const reactor::Scheduler& loop, actors::Controller& controller,
-                   const actors::EnergyBooks& books, std::function<void(Json&)> complete_status)
+                   const actors::EnergyAccounts& accounts,
+                   std::function<void(Json&)> complete_status)
     : loop_(loop),
       controller_(controller),
-      books_(books),
+      accounts_(accounts),
       complete_status_(std::move(complete_status)) {}
 
 std::string Requests::answer(const std::string& text, bool may_act) {
@@ -83,7 +84,7 @@ Requests::Answer Requests::answer(const Request& request, bool may_act) {
     return actors::status_of(loop_.now(), reconciler, *request.hosts,
                              request.vms.value_or(std::set<actors::VmId>{}));
   if (request.op == "status") return status();
-  if (request.op == "meters") return actors::meters_view(loop_.now(), books_);
+  if (request.op == "meters") return actors::meters_view(loop_.now(), accounts_);
   if (request.op == "explain")
     return actors::explanation_of(loop_.now(), reconciler, request.name.value_or(""));
   if (!may_act)

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "actors/controller/controller.h"
-#include "actors/energy/books.h"
+#include "actors/energy/accounts.h"
 
 namespace tools::daemon {
 
@@ -13,7 +13,8 @@ class Requests {
  public:
   /// `complete_status`: adds what the controller's core does not know.
   Requests(const reactor::Scheduler& loop, actors::Controller& controller,
-           const actors::EnergyBooks& books, std::function<void(actors::Json&)> complete_status);
+           const actors::EnergyAccounts& accounts,
+           std::function<void(actors::Json&)> complete_status);
 
   /// Takes and returns a line of JSON. `may_act`: the client may change something.
   std::string answer(const std::string& text, bool may_act);
@@ -38,7 +39,7 @@ class Requests {
 
   const reactor::Scheduler& loop_;
   actors::Controller& controller_;
-  const actors::EnergyBooks& books_;
+  const actors::EnergyAccounts& accounts_;
   std::function<void(actors::Json&)> complete_status_;
   bool changed_ = false;
 };

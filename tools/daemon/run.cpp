@@ -12,7 +12,7 @@
 #include "drivers/os/service.h"
 #include "tools/base/find_pool.h"
 #include "tools/base/load_config.h"
-#include "tools/daemon/running.h"
+#include "tools/daemon/leader.h"
 #include "tools/daemon/simulation_setup.h"
 #include "tools/daemon/standby.h"
 #include "tools/daemon/start_alerts.h"
@@ -35,7 +35,7 @@ drivers::redis::ServerSettings server_settings(const Loaded& config) {
   return {.state_dir = config.drivers.state_dir,
           .pool = config.settings.pool,
           .user = redis.user,
-          .most_bytes = drivers::redis::memory_limit(redis, config.settings.hosts.size())};
+          .max_bytes = drivers::redis::memory_limit(redis, config.settings.hosts.size())};
 }
 
 Result<Endpoint> start(reactor::Loop& loop, Server& server) {
@@ -106,20 +106,20 @@ Result<Unit> serve(reactor::Loop& loop, const Job& job, const Holder& holder, Se
   if (!redis.ok()) return redis.error();
   const auto proxy = open_proxy(job, redis.value());
   if (!proxy.ok()) return end_run(loop, server, proxy.error());
-  Node node{loop,
-            job.config,
-            job.options.config,
-            {holder, server, redis.value(), proxy.value().get(), std::move(damage)}};
+  Daemon daemon{loop,
+                job.config,
+                job.options.config,
+                {holder, server, redis.value(), proxy.value().get(), std::move(damage)}};
   leave_note(job);
   actors::ports::Relay relay;
   const auto hosts = job.make_hosts(loop, job.config, proxy.value().get(), relay);
-  loop.on_tick([&] { node.wake_all_if_redis_is_gone(hosts->wake()); });
-  const auto may_lead = Standby::wait(loop, node, job.options.config);
+  loop.on_tick([&] { daemon.wake_all_if_redis_is_gone(hosts->wake()); });
+  const auto may_lead = Standby::wait(loop, daemon, job.options.config);
   if (!may_lead.ok()) return end_run(loop, server, may_lead.error());
   if (!may_lead.value()) return end_run(loop, server, Unit{});
-  Running running{loop, job.options, node, *hosts, relay};
-  if (job.length) loop.after(*job.length, [&running] { running.wind_down(); });
-  const auto opened = running.open();
+  Leader leader{loop, job.options, daemon, *hosts, relay};
+  if (job.length) loop.after(*job.length, [&leader] { leader.wind_down(); });
+  const auto opened = leader.open();
   if (opened.ok()) loop.run();
   return end_run(loop, server, opened);
 }

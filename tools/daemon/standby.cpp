@@ -11,34 +11,34 @@ namespace tools::daemon {
 
 using actors::Json;
 
-reactor::Result<bool> Standby::wait(reactor::Loop& loop, Node& node,
+reactor::Result<bool> Standby::wait(reactor::Loop& loop, Daemon& daemon,
                                     const std::string& config_file) {
-  Standby standby{loop, node, config_file};
-  node.set_role(&standby);
-  node.peers().watch([&standby] { standby.look(); });
+  Standby standby{loop, daemon, config_file};
+  daemon.set_role(&standby);
+  daemon.peers().watch([&standby] { standby.look(); });
   while (!standby.outcome_)
     loop.run();
-  node.peers().watch({});
-  node.set_role(nullptr);
+  daemon.peers().watch({});
+  daemon.set_role(nullptr);
   return *standby.outcome_;
 }
 
 // If our own Redis has a fault, no other controller can lead, and the role of the leader shows
 // more.
 void Standby::look() {
-  Peers& peers = node_.peers();
+  Peers& peers = daemon_.peers();
   const bool has_fault = !peers.fault().empty();
   if (peers.take_new_hosts()) reload();
-  if (peers.may_lead() || (has_fault && node_.parts().own_redis != nullptr)) return end(true);
+  if (peers.may_lead() || (has_fault && daemon_.parts().own_redis != nullptr)) return end(true);
   if (!has_fault && peers.other_leader().empty()) return;
   const std::string before = std::exchange(state_, has_fault ? "not_leading" : "standby");
   if (before.empty()) open();
-  if (before != state_) node_.say(before.empty() ? "not_leading" : before, state_, why());
+  if (before != state_) daemon_.say(before.empty() ? "not_leading" : before, state_, why());
 }
 
 void Standby::open() {
-  if (const auto opened = node_.open(); !opened.ok()) return end(opened.error());
-  const std::string listen = node_.web_address();
+  if (const auto opened = daemon_.open(); !opened.ok()) return end(opened.error());
+  const std::string listen = daemon_.web_address();
   if (listen.empty()) return;
   web_.emplace(loop_, listen, "", [this](const std::string& path) { return page(path); });
   if (const auto opened = web_->open(); !opened.ok())
@@ -55,13 +55,13 @@ void Standby::reload() {
   const auto read = drivers::config::load(config_file_);
   const auto* faults = std::get_if<drivers::config::Faults>(&read);
   if (faults == nullptr) drivers::os::start_again();
-  static_cast<void>(node_.admit_hosts(drivers::redis::Missing::skip));  // a host may be removed
+  static_cast<void>(daemon_.admit_hosts(drivers::redis::Missing::skip));  // a host may be removed
   drivers::log::error("{} has faults, so nemuri keeps the old settings and hosts; {}", config_file_,
                       to_text(*faults, config_file_, "; "));
 }
 
 actors::Reason Standby::why() const {
-  const Peers& peers = node_.peers();
+  const Peers& peers = daemon_.peers();
   if (!peers.fault().empty())
     return {.code = actors::ReasonCode::pool_not_leading, .detail = peers.fault()};
   const std::string leader = peers.other_leader();
@@ -70,10 +70,10 @@ actors::Reason Standby::why() const {
 
 // Even `status` is refused. Otherwise a script could take the empty lists for the pool.
 std::string Standby::answer(const std::string& request, bool /*may_act*/) {
-  const Peers& peers = node_.peers();
+  const Peers& peers = daemon_.peers();
   if (actors::parse_json(request).value("op", "") == "controllers") {
     Json out{{"type", "controllers"},
-             {"pool", node_.config().settings.pool},
+             {"pool", daemon_.config().settings.pool},
              {"state", state_},
              {"why", to_text(why())}};
     out.update(peers.view());
@@ -92,7 +92,8 @@ void Standby::confirm(std::string answer, std::function<void(const std::string&)
 
 std::optional<drivers::web::Page> Standby::page(const std::string& path) const {
   if (path == "/metrics")
-    return drivers::web::Page{"text/plain; version=0.0.4; charset=utf-8", node_.peers().metrics()};
+    return drivers::web::Page{"text/plain; version=0.0.4; charset=utf-8",
+                              daemon_.peers().metrics()};
   if (path != "/") return std::nullopt;
   return drivers::web::Page{"text/plain; charset=utf-8", state_ + ": " + to_text(why()) + "\n"};
 }

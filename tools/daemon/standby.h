@@ -3,15 +3,15 @@
 #pragma once
 
 #include "drivers/web/http_server.h"
-#include "tools/daemon/node.h"
+#include "tools/daemon/daemon.h"
 
 namespace tools::daemon {
 
-class Standby final : public NodeRole {
+class Standby final : public DaemonRole {
  public:
   /// Runs the loop until this controller may lead (true), or is told to end (false). Errors:
   /// refused (a socket cannot be opened).
-  static reactor::Result<bool> wait(reactor::Loop& loop, Node& node,
+  static reactor::Result<bool> wait(reactor::Loop& loop, Daemon& daemon,
                                     const std::string& config_file);
 
   std::string answer(const std::string& request, bool may_act) override;
@@ -20,8 +20,8 @@ class Standby final : public NodeRole {
   void wind_down() override { end(false); }
 
  private:
-  Standby(reactor::Loop& loop, Node& node, const std::string& config_file)
-      : loop_(loop), node_(node), config_file_(config_file) {}
+  Standby(reactor::Loop& loop, Daemon& daemon, const std::string& config_file)
+      : loop_(loop), daemon_(daemon), config_file_(config_file) {}
 
   void look();
   void open();
@@ -30,7 +30,7 @@ class Standby final : public NodeRole {
   std::optional<drivers::web::Page> page(const std::string& path) const;
 
   reactor::Loop& loop_;
-  Node& node_;
+  Daemon& daemon_;
   const std::string& config_file_;
   std::optional<drivers::web::HttpServer> web_;
   std::string state_;  ///< "standby" or "not_leading"; empty: it has not had to wait yet

@@ -42,7 +42,7 @@ std::string thousandths(std::int64_t count) {
 }
 
 /// seconds.csv: a line for each simulated second.
-struct SecondsFile final : experiments::Audience {
+struct SecondsFile final : experiments::Observer {
   void second_over(const experiments::Second& second) override {
     constexpr std::int64_t kUcoresPerMcore = 1'000, kNsPerMs = 1'000'000;
     out << fmt::format("{},{},{},{},{},{}\n", second.at.count() / 1'000, second.hosts_on,
@@ -55,7 +55,7 @@ struct SecondsFile final : experiments::Audience {
 };
 
 /// A progress bar on the terminal. The runs of all threads report to it.
-class Progress final : public experiments::Audience {
+class Progress final : public experiments::Observer {
  public:
   explicit Progress(const Plan& plan)
       : all_s_(std::ssize(plan.runs) * (plan.scenario.length.count() / 1'000 + 1)) {}
@@ -83,18 +83,18 @@ class Run {
     Scenario scenario = plan_.of_seed(planned_.seed);
     if (!planned_.policy.empty()) scenario.settings.policy = planned_.policy;
     if (planned_.pictured) pictures_.emplace(scenario, planned_.kind);
-    experiments::RunWishes wishes{
-        .on_entry = {}, .audiences = {}, .must_settle = plan_.must_settle};
-    wishes.policies = planners::factory(
+    experiments::RunOptions run_options{
+        .on_entry = {}, .observers = {}, .must_settle = plan_.must_settle};
+    run_options.policies = planners::factory(
         {.seed = planned_.seed, .failed = [this](const std::string& why) { fail(why); }});
-    if (seconds_.out.is_open()) wishes.audiences.push_back(&seconds_);
-    if (pictures_) wishes.audiences.push_back(&*pictures_);
-    if (progress) wishes.audiences.push_back(&*progress);
+    if (seconds_.out.is_open()) run_options.observers.push_back(&seconds_);
+    if (pictures_) run_options.observers.push_back(&*pictures_);
+    if (progress) run_options.observers.push_back(&*progress);
     if (journal_.is_open())
-      wishes.on_entry = [this](const SimStore& stream, const SimStore::Entry& entry) {
+      run_options.on_entry = [this](const SimStore& stream, const SimStore::Entry& entry) {
         add_to_journal(stream, entry);
       };
-    Outcome outcome = experiments::run(std::move(scenario), planned_.kind, wishes);
+    Outcome outcome = experiments::run(std::move(scenario), planned_.kind, run_options);
     result_.summary = std::move(outcome.summary);
     result_.broken = std::move(outcome.broken);
     if (pictures_) result_.recording = pictures_->take();

@@ -1,7 +1,7 @@
 // Compares the policies of `nemuri sim --policy all`.
 #pragma once
 
-#include "tools/sim/experiments/books.h"
+#include "tools/sim/experiments/observer.h"
 
 namespace tools::sim {
 

@@ -20,8 +20,8 @@ using drivers::sim::Scenario;
 
 namespace {
 
-constexpr std::int64_t kMostSeeds = 1'000'000;
-constexpr std::int64_t kMostSeed = 1'000'000'000'000;
+constexpr std::int64_t kMaxSeeds = 1'000'000;
+constexpr std::int64_t kMaxSeed = 1'000'000'000'000;
 
 struct Seeds {
   std::int64_t first = 0, last = 0;
@@ -36,8 +36,8 @@ std::optional<Seeds> seeds_of(const SimOptions& options, std::int64_t of_scenari
   if (dots == std::string::npos) return std::nullopt;
   const auto first = actors::to_number(std::string_view{options.seeds}.substr(0, dots));
   const auto last = actors::to_number(std::string_view{options.seeds}.substr(dots + 2));
-  if (!first || !last || *first < 0 || *last < *first || *last > kMostSeed ||
-      *last - *first >= kMostSeeds)
+  if (!first || !last || *first < 0 || *last < *first || *last > kMaxSeed ||
+      *last - *first >= kMaxSeeds)
     return std::nullopt;
   return Seeds{*first, *last};
 }
@@ -263,7 +263,7 @@ std::variant<Plan, BadUsage> make_plan(const SimOptions& options) {
   if (!seeds)
     return BadUsage{fmt::format(
         "--seeds {}: expected A..B, as in 1..200: whole numbers, A not above B, at most {} of them",
-        options.seeds, kMostSeeds)};
+        options.seeds, kMaxSeeds)};
   Plan plan;
   plan.of_seed = of_seed;
   plan.scenario = of_seed(seeds->first);

@@ -1,14 +1,14 @@
 // Records during a run what the report shows.
 #pragma once
 
-#include "tools/sim/experiments/books.h"
+#include "tools/sim/experiments/observer.h"
 #include "tools/sim/report/recorder.h"
 
 namespace tools::sim {
 
 report::Pool pool_of(const drivers::sim::Scenario& scenario);
 
-class Pictures final : public experiments::Audience {
+class Pictures final : public experiments::Observer {
  public:
   Pictures(const drivers::sim::Scenario& scenario, drivers::sim::RunKind kind);
 

@@ -4,7 +4,7 @@
 #include <filesystem>
 
 #include "reactor/result.h"
-#include "tools/sim/experiments/books.h"
+#include "tools/sim/experiments/observer.h"
 
 namespace tools::sim {
 

@@ -23,7 +23,7 @@ namespace {
 
 constexpr int kFailed = 1;
 constexpr int kBadUsage = 2;
-constexpr std::size_t kMostSaid = 10;  // broken rules shown for a run; later ones are effects
+constexpr std::size_t kMaxSaid = 10;  // broken rules shown for a run; later ones are effects
 
 void complain(const std::string& text) {
   fmt::print(stderr, "nemuri sim: {}\n", text);
@@ -31,7 +31,7 @@ void complain(const std::string& text) {
 
 bool check(const PlannedRun& planned, const RunResult& result) {
   if (!result.failure.empty()) complain(result.failure);
-  for (std::size_t i = 0; i < std::min(result.broken.size(), kMostSaid); ++i)
+  for (std::size_t i = 0; i < std::min(result.broken.size(), kMaxSaid); ++i)
     complain(fmt::format("seed {}: {}", planned.seed, result.broken[i]));
   if (!result.broken.empty()) complain("again: " + planned.repeat);
   return result.failure.empty() && result.broken.empty();

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "tools/sim/experiments/books.h"
+#include "tools/sim/experiments/observer.h"
 
 namespace tools::sim {
 

@@ -22,7 +22,7 @@ using reactor::Error;
 using reactor::Fd;
 using reactor::Result;
 
-constexpr std::size_t kMostStrangers = 128, kMostStrangersOfIp = 8;
+constexpr std::size_t kMaxAnonymous = 128, kMaxAnonymousPerIp = 8;
 constexpr int kAcceptedAtOnce = 32;  ///< then the other clients have their turn
 constexpr Duration kListenAgain{100};
 
@@ -87,7 +87,7 @@ Proxy::Proxy(Fd listener, HostPort address, ProxySettings settings, Credentials 
       listen_again_(loop_, [this] { listen(); }) {
   INVARIANT(uv_poll_init(loop_.uv(), poll_.get(), listener_.get()) == 0);
   poll_->data = this;
-  loop_.on_turn_end([this] { strangers_until_ns_ = 0; });
+  loop_.on_turn_end([this] { anonymous_until_ns_ = 0; });
   thread_ = std::thread{[this] { loop_.run(); }};
   pthread_setname_np(thread_.native_handle(), "proxy");
 }
@@ -109,7 +109,7 @@ void Proxy::configure(Credentials credentials) {
 void Proxy::close_all() {
   listen_again_.stop();
   uv_poll_stop(poll_.get());
-  strangers_.clear();
+  anonymous_.clear();
   for (auto& [user, account] : accounts_)
     account->clients.clear();
 }
@@ -139,32 +139,32 @@ void Proxy::accept_some() {
     if (fd < 0) return;
     const std::string ip = ip_of(peer);
     make_room(ip);
-    strangers_.emplace_back(*this, fd, ip);
+    anonymous_.emplace_back(*this, fd, ip);
   }
 }
 
-// All strangers together get 2 ms of each turn. So slow TLS handshakes hardly delay the hosts, and
-// we keep accepting new connections.
-bool Proxy::has_time_for_strangers() {
+// All anonymous clients together get 2 ms of each turn. So slow TLS handshakes hardly delay the
+// hosts, and we keep accepting new connections.
+bool Proxy::has_time_for_anonymous() {
   const std::uint64_t now_ns = uv_hrtime();
-  if (strangers_until_ns_ == 0) strangers_until_ns_ = now_ns + 2'000'000;
-  return now_ns < strangers_until_ns_;
+  if (anonymous_until_ns_ == 0) anonymous_until_ns_ = now_ns + 2'000'000;
+  return now_ns < anonymous_until_ns_;
 }
 
-// Closes an old stranger if `ip` has too many, or if all addresses together have too many. In the
-// second case, it first chooses addresses with more strangers than an agent needs, and last the
-// addresses of accounts.
+// Closes an old anonymous client if `ip` has too many, or if all addresses together have too many.
+// In the second case, it first chooses addresses with more anonymous clients than an agent needs,
+// and last the addresses of accounts.
 void Proxy::make_room(const std::string& ip) {
-  if (std::cmp_equal(std::ranges::count(strangers_, ip, &Client::ip), kMostStrangersOfIp))
-    strangers_.erase(std::ranges::find(strangers_, ip, &Client::ip));
-  if (strangers_.size() < kMostStrangers) return;
+  if (std::cmp_equal(std::ranges::count(anonymous_, ip, &Client::ip), kMaxAnonymousPerIp))
+    anonymous_.erase(std::ranges::find(anonymous_, ip, &Client::ip));
+  if (anonymous_.size() < kMaxAnonymous) return;
   std::map<std::string_view, std::size_t> counts;
-  for (const Client& client : strangers_)
+  for (const Client& client : anonymous_)
     ++counts[client.ip()];
   std::set<std::string_view> known;
   for (const auto& [login, account] : accounts_)
     if (counts.contains(account->ip)) known.insert(account->ip);
-  strangers_.erase(std::ranges::max_element(strangers_, {}, [&](const Client& client) {
+  anonymous_.erase(std::ranges::max_element(anonymous_, {}, [&](const Client& client) {
     return std::pair{std::max(counts[client.ip()], kConnectionsOfAgent),
                      !known.contains(client.ip())};
   }));

@@ -59,7 +59,7 @@ class Proxy {
   void ring(const actors::HostId& host);
   void accept_some();
   void make_room(const std::string& ip);
-  bool has_time_for_strangers();
+  bool has_time_for_anonymous();
 
   reactor::Loop loop_;
   const reactor::Fd listener_;
@@ -72,9 +72,9 @@ class Proxy {
   reactor::Timer listen_again_;
   std::unordered_map<std::int64_t, Client*> clients_;  ///< by their numbers, for answers of Redis
   std::int64_t accepted_ = 0;
-  std::list<Client> strangers_;  ///< clients that have not logged in, oldest first
+  std::list<Client> anonymous_;  ///< clients that have not logged in, oldest first
   std::map<std::string, std::unique_ptr<Account>> accounts_;  ///< by user; newcomers by their token
-  std::uint64_t strangers_until_ns_ = 0;  ///< in this turn; 0: no stranger was read yet
+  std::uint64_t anonymous_until_ns_ = 0;  ///< in this turn; 0: no anonymous client was read yet
   std::thread thread_;
 };
 

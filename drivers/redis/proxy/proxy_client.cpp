@@ -17,18 +17,18 @@ using reactor::Result;
 /// Costs are waiting times: 500 bytes cost 1 ms, and a command costs 5 ms. An idle account saves up
 /// to 8 s. A host with 4 096 VMs sends 350 KB a second, so it does not wait.
 constexpr std::size_t kBytesEachMs = 500;
-constexpr Duration kMostCredit{8'000};
-constexpr Duration kMostDebt{1'000};  ///< the longest wait after a flood has ended
+constexpr Duration kMaxCredit{8'000};
+constexpr Duration kMaxDebt{1'000};  ///< the longest wait after a flood has ended
 constexpr Duration kCostOfCommand{5};
 
-/// These limits of a stranger are enough for the TLS handshake and the login.
-constexpr Duration kMostCostOfStranger{60};
-constexpr std::size_t kMostBytesOfStranger = 4'096;
+/// These limits of an anonymous client are enough for the TLS handshake and the login.
+constexpr Duration kMaxCostBeforeLogin{60};
+constexpr std::size_t kMaxBytesBeforeLogin = 4'096;
 constexpr std::size_t kReadAtOnce = 16'384;  ///< bytes; decrypting many tiny records takes long
 
-constexpr std::size_t kMostOfAccount = 2 * kConnectionsOfAgent;
-constexpr std::size_t kMostUnsent = 256 << 10;  ///< bytes of answers that a client has not read
-constexpr Duration kLongestBlock{1'000}, kWarnEvery{60'000};
+constexpr std::size_t kMaxOfAccount = 2 * kConnectionsOfAgent;
+constexpr std::size_t kMaxUnsent = 256 << 10;  ///< bytes of answers that a client has not read
+constexpr Duration kMaxBlock{1'000}, kWarnEvery{60'000};
 constexpr std::string_view kWrongPassword = "-WRONGPASS invalid user or password\r\n";
 
 Duration cost_of(std::size_t bytes) {
@@ -50,7 +50,7 @@ Proxy::Client::Client(Proxy& proxy, int fd, std::string ip)
 
 std::size_t Proxy::Client::wanted() {
   if (account_ != nullptr) return kReadAtOnce;
-  return proxy_.has_time_for_strangers() ? kMostBytesOfStranger - paid_bytes_ : 0;
+  return proxy_.has_time_for_anonymous() ? kMaxBytesBeforeLogin - paid_bytes_ : 0;
 }
 
 // Counts the encrypted bytes, because a client can send many of them without any content.
@@ -65,11 +65,11 @@ void Proxy::Client::heard(std::string_view bytes) {
 void Proxy::Client::pay(Duration cost) {
   const Instant now = proxy_.loop_.now();
   if (account_ == nullptr) {
-    cost_as_stranger_ += cost;
-    return cost_as_stranger_ > kMostCostOfStranger ? close() : read_next();
+    cost_before_login_ += cost;
+    return cost_before_login_ > kMaxCostBeforeLogin ? close() : read_next();
   }
   list().splice(list().end(), list(), place());
-  account_->paid_at = std::clamp(account_->paid_at, now - kMostCredit, now + kMostDebt) + cost;
+  account_->paid_at = std::clamp(account_->paid_at, now - kMaxCredit, now + kMaxDebt) + cost;
   if (account_->paid_at > now) warn("sends too fast, so nemuri slows it down");
   rest_.start(std::max(account_->paid_at - now, Duration::zero()));
 }
@@ -81,14 +81,14 @@ void Proxy::Client::rested() {
 }
 
 void Proxy::Client::read_next() {
-  if (agent_.bytes_unsent() > kMostUnsent) return close();
+  if (agent_.bytes_unsent() > kMaxUnsent) return close();
   const auto command = commands_.next();
   if (!command.ok()) {
     warn(command.error().detail + ", so nemuri closed its connection");
     return close();
   }
   const Words& words = command.value();
-  const bool may_send = account_ != nullptr || paid_bytes_ < kMostBytesOfStranger;
+  const bool may_send = account_ != nullptr || paid_bytes_ < kMaxBytesBeforeLogin;
   if (words.empty()) return may_send ? agent_.set_reading(true) : close();
   if (account_ == nullptr && words.size() == 3 && words[0] == "AUTH")
     return check_login(words[1], words[2]);
@@ -105,7 +105,7 @@ void Proxy::Client::serve(const Words& command) {
   if (command[0] != "XREAD")
     return ask(command, [](Client& self, const auto& reply) { self.answer(as_reply(reply)); });
   const Duration block{
-      actors::to_number(command[4], 1, kLongestBlock.count()).value_or(kLongestBlock.count())};
+      actors::to_number(command[4], 1, kMaxBlock.count()).value_or(kMaxBlock.count())};
   blocked_ = {{"XREAD", "COUNT", command[2], "STREAMS", command[6], command[7]},
               proxy_.loop_.now() + block};
   read_commands();
@@ -178,11 +178,11 @@ void Proxy::Client::log_in(const std::string& name, const std::string& user, Rig
   account->ip = ip_;
   account->rights = std::move(rights);
   std::list<Client>& clients = account->clients;
-  if (clients.size() == kMostOfAccount) clients.pop_front();
+  if (clients.size() == kMaxOfAccount) clients.pop_front();
   clients.splice(clients.end(), list(), place());
   account_ = account.get();
   agent_.write("+OK\r\n");
-  pay(kCostOfCommand + cost_as_stranger_);
+  pay(kCostOfCommand + cost_before_login_);
 }
 
 // Strangers are not logged, because anybody could fill the log.
@@ -199,7 +199,7 @@ void Proxy::Client::close() {
 }
 
 std::list<Proxy::Client>& Proxy::Client::list() {
-  return account_ == nullptr ? proxy_.strangers_ : account_->clients;
+  return account_ == nullptr ? proxy_.anonymous_ : account_->clients;
 }
 
 std::list<Proxy::Client>::iterator Proxy::Client::place() {

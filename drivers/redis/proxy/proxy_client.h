@@ -53,8 +53,8 @@ class Proxy::Client {
   CommandReader commands_;
   reactor::Timer rest_;
   std::optional<BlockedRead> blocked_;
-  Account* account_ = nullptr;  ///< null: a stranger
-  reactor::Duration cost_as_stranger_{};
+  Account* account_ = nullptr;  ///< null: an anonymous client
+  reactor::Duration cost_before_login_{};
   std::size_t paid_bytes_ = 0;
 };
 

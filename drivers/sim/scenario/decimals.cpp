@@ -10,7 +10,7 @@ struct Kind {
   std::string_view unit;
   std::size_t places;  ///< most digits after the point
   std::int64_t scale;  ///< result for the text "1"
-  std::int64_t most;   ///< largest number before the point
+  std::int64_t max;    ///< largest number before the point
 };
 constexpr Kind kPercent{"%", 4, 10'000, 100'000};
 constexpr Kind kWatts{"W", 3, 1'000, 1'000'000};
@@ -19,7 +19,7 @@ std::optional<std::int64_t> parse(std::string_view text, const Kind& kind) {
   if (!text.ends_with(kind.unit)) return std::nullopt;
   text.remove_suffix(kind.unit.size());
   const std::size_t point = std::min(text.find('.'), text.size());
-  const auto whole = actors::to_number(text.substr(0, point), 0, kind.most);
+  const auto whole = actors::to_number(text.substr(0, point), 0, kind.max);
   if (!whole) return std::nullopt;
   if (point == text.size()) return *whole * kind.scale;
   std::string places{text.substr(point + 1)};

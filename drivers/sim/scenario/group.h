@@ -8,7 +8,7 @@
 
 namespace drivers::sim {
 
-inline constexpr std::int64_t kMostOfAGroup = 1'000'000;
+inline constexpr std::int64_t kMaxOfAGroup = 1'000'000;
 
 /// Returns an error message, or none if the name is valid. The name may contain `{n}`.
 std::optional<std::string> bad_pattern(const std::string& text);

@@ -14,7 +14,7 @@ using reactor::Error;
 
 namespace {
 
-constexpr std::size_t kMostBytes = std::size_t{256} << 20;
+constexpr std::size_t kMaxBytes = std::size_t{256} << 20;
 constexpr std::size_t kPiece = std::size_t{1} << 16;
 
 struct Close {
@@ -35,7 +35,7 @@ reactor::Result<std::string> unpack(const std::string& path, gzFile file) {
     const int got = gzread(file, piece.data(), piece.size());
     if (got < 0) return malformed(path, "is a damaged gzip file");
     out.append(piece.data(), static_cast<std::size_t>(got));
-    if (out.size() > kMostBytes) return malformed(path, "is larger than 256 MiB unpacked");
+    if (out.size() > kMaxBytes) return malformed(path, "is larger than 256 MiB unpacked");
     if (static_cast<std::size_t>(got) < piece.size()) break;
   }
   int code = Z_OK;

@@ -28,14 +28,14 @@ void read_host(Reading& in, const YAML::Node& node, const std::string& label) {
   std::string overhead = "0%", name;
   std::int64_t capacity = 0, count = 1;
   const config::Table table{{"name", Text{&name, bad_pattern}},
-                            {"count", Number{&count, Measure::count, 1, kMostOfAGroup}},
+                            {"count", Number{&count, Measure::count, 1, kMaxOfAGroup}},
                             {"role", config::choice_of(host.plan.role)},
                             {"may_sleep", Flag{&host.plan.may_sleep}},
                             {"labels", config::Names{&host.plan.labels}},
                             {"verify", config::choice_of(host.plan.verify)},
-                            {"cores", Number{&host.cores, Measure::count, 1, kMostCores}},
-                            {"capacity_cores", Number{&capacity, Measure::count, 1, kMostCores}},
-                            {"memory", Number{&host.memory, Measure::kibibytes, 1, kMostKib}},
+                            {"cores", Number{&host.cores, Measure::count, 1, kMaxCores}},
+                            {"capacity_cores", Number{&capacity, Measure::count, 1, kMaxCores}},
+                            {"memory", Number{&host.memory, Measure::kibibytes, 1, kMaxKib}},
                             {"overhead", Text{&overhead, bad_percent}},
                             {"asleep", Flag{&host.asleep}},
                             {"s3", Flag{&host.s3}},

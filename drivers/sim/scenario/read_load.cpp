@@ -15,7 +15,7 @@ namespace {
 
 struct Place {
   const std::string& label;
-  Ucores most;  ///< all vCPUs of the VM
+  Ucores max;  ///< all vCPUs of the VM
 };
 
 constexpr const char* kTooMuch = "is more than its vCPUs can use";
@@ -28,7 +28,7 @@ void read_step(Reading& in, const YAML::Node& node, const Place& place,
   in.reader.map(node, {table, place.label + ".", "", {}});
   need(in, node, place.label + ".", {"at", "cpu"});
   step.cpu = parse_percent(cpu).value_or(0);
-  if (step.cpu > place.most) in.reader.fault(node.Mark(), place.label, kTooMuch);
+  if (step.cpu > place.max) in.reader.fault(node.Mark(), place.label, kTooMuch);
   if (!steps.empty() && step.at <= steps.back().at)
     in.reader.fault(node.Mark(), place.label, "has steps out of order");
   steps.push_back(step);
@@ -56,7 +56,7 @@ void check_ranges(Reading& in, const YAML::Node& node, const Place& place, const
     in.reader.fault(node.Mark(), place.label, "has a range whose end is below its beginning");
   if (modes.lasts_from < Duration{1})
     in.reader.fault(node.Mark(), place.label + ".lasts_from", "must be 1ms or more");
-  if (std::max(modes.active_to, modes.idle_to) > place.most)
+  if (std::max(modes.active_to, modes.idle_to) > place.max)
     in.reader.fault(node.Mark(), place.label, kTooMuch);
 }
 
@@ -102,9 +102,9 @@ LoadPlan read_load(Reading& in, const YAML::Node& node, const std::string& label
 
 namespace {
 
-constexpr std::int64_t kMostRows = 1'000'000'000;
+constexpr std::int64_t kMaxRows = 1'000'000'000;
 constexpr std::int64_t kDay = 24LL * 3'600'000;
-constexpr std::int64_t kMostParts = 1'000;
+constexpr std::int64_t kMaxParts = 1'000;
 
 /// A part of the trace's rows. "2/4" is the second of four parts of equal size.
 struct Part {
@@ -114,7 +114,7 @@ struct Part {
 std::optional<Part> parse_part(std::string_view text) {
   const std::size_t slash = text.find('/');
   if (slash == text.npos) return std::nullopt;
-  const auto of = actors::to_number(text.substr(slash + 1), 1, kMostParts);
+  const auto of = actors::to_number(text.substr(slash + 1), 1, kMaxParts);
   const auto place = actors::to_number(text.substr(0, slash), 1, of.value_or(0));
   if (!of || !place) return std::nullopt;
   return Part{static_cast<std::size_t>(*place), static_cast<std::size_t>(*of)};
@@ -175,7 +175,7 @@ LoadPlan read_trace_load(Reading& in, const YAML::Node& node, const std::string&
                             {"every", Number{&entry.load.every, Measure::milliseconds, 1, kDay}},
                             {"full", Text{&entry.full, bad_percent}},
                             {"part", Text{&entry.part, bad_part}},
-                            {"row", Number{&entry.row, Measure::count, 1, kMostRows}}};
+                            {"row", Number{&entry.row, Measure::count, 1, kMaxRows}}};
   in.reader.map(node, {table, label + ".", "", {"trace"}});
   entry.load.full = parse_percent(entry.full).value_or(0);
   if (vcpus > 0 && entry.load.full > vcpus * kMcoresPerCore * kUcoresPerMcore)

@@ -35,7 +35,7 @@ void read_link(Reading& in, const YAML::Node& node) {
   LinkModel& link = in.out.link;
   std::int64_t megabytes = 0;
   std::string cpu;
-  const Table table{{"bandwidth_mb_s", Number{&megabytes, Measure::count, 1, kMostMegabytes}},
+  const Table table{{"bandwidth_mb_s", Number{&megabytes, Measure::count, 1, kMaxMegabytes}},
                     {"usable", Number{&link.usable_pct, Measure::percent, 1, 100}},
                     {"background", Number{&link.background_pct, Measure::percent, 1, 100}},
                     {"page_faults", Number{&link.page_faults_pct, Measure::percent, 0, 100}},
@@ -113,7 +113,7 @@ std::variant<Scenario, config::Faults> load_scenario(const std::string& path,
 
 namespace {
 
-constexpr std::int64_t kMostJoules = 1'000'000'000'000;
+constexpr std::int64_t kMaxJoules = 1'000'000'000'000;
 
 }  // namespace
 
@@ -125,7 +125,7 @@ void read_paper(Reading& in, const YAML::Node& node) {
   std::vector<std::int64_t> joules(kinds.size(), 0);
   config::Table table;
   for (std::size_t i = 0; i < kinds.size(); ++i)
-    table.push_back({std::string{kinds[i]}, Number{&joules[i], Measure::count, 1, kMostJoules}});
+    table.push_back({std::string{kinds[i]}, Number{&joules[i], Measure::count, 1, kMaxJoules}});
   in.reader.map(node, {table, "paper.", "", {}});
   for (std::size_t i = 0; i < kinds.size(); ++i)
     if (joules[i] > 0) in.out.paper.push_back({static_cast<RunKind>(i), joules[i]});

@@ -91,12 +91,12 @@ void read_vm(Reading& in, const YAML::Node& node, const std::string& label) {
   vm.vcpus = 0;  // not given
   std::int64_t megabytes = 0, intensity = 0;
   const config::Table table{{"name", Text{&vm.name, bad_pattern}},
-                            {"count", Number{&vms.count, Measure::count, 1, kMostOfAGroup}},
+                            {"count", Number{&vms.count, Measure::count, 1, kMaxOfAGroup}},
                             {"labels", config::Names{&vm.labels}},
-                            {"vcpus", Number{&vm.vcpus, Measure::count, 1, kMostCores}},
-                            {"memory", Number{&vm.memory, Measure::kibibytes, 1, kMostKib}},
+                            {"vcpus", Number{&vm.vcpus, Measure::count, 1, kMaxCores}},
+                            {"memory", Number{&vm.memory, Measure::kibibytes, 1, kMaxKib}},
                             {"resident", Number{&vm.resident_pct, Measure::percent, 1, 100}},
-                            {"dirty_mb_s", Number{&megabytes, Measure::count, 0, kMostMegabytes}},
+                            {"dirty_mb_s", Number{&megabytes, Measure::count, 0, kMaxMegabytes}},
                             {"intensity", Number{&intensity, Measure::percent, 0, 1'000}}};
   in.reader.map(node, {table, label, "", {"on", "load"}});
   need(in, node, label, {"name", "on", "load"});

@@ -4,12 +4,12 @@ namespace drivers::sim {
 
 namespace {
 
-constexpr std::int64_t kMostTime = 1'000LL * 3'600'000;
+constexpr std::int64_t kMaxTime = 1'000LL * 3'600'000;
 
 }  // namespace
 
 config::Number time(Duration& value) {
-  return {&value, config::Measure::milliseconds, 0, kMostTime};
+  return {&value, config::Measure::milliseconds, 0, kMaxTime};
 }
 
 void each(Reading& in, const YAML::Node& root, const std::string& key, const Entry& entry) {

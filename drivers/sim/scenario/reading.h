@@ -26,9 +26,9 @@ struct Reading {
 };
 
 inline constexpr std::int64_t kMegabyte = 1'000'000;
-inline constexpr std::int64_t kMostMegabytes = 1'000'000;
-inline constexpr std::int64_t kMostKib = std::int64_t{1} << 40;
-inline constexpr std::int64_t kMostCores = 10'000;
+inline constexpr std::int64_t kMaxMegabytes = 1'000'000;
+inline constexpr std::int64_t kMaxKib = std::int64_t{1} << 40;
+inline constexpr std::int64_t kMaxCores = 10'000;
 inline constexpr std::int64_t kMcoresPerCore = 1'000;
 
 /// `label` is the beginning of the key's name in faults, for example "hosts[2].".

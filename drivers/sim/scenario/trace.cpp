@@ -17,7 +17,7 @@ struct Format {
   std::size_t heads;      ///< number of columns before the values
   std::string_view head;  ///< names of these columns
   std::int64_t scale;     ///< from a value to per mille
-  std::int64_t most;      ///< largest value
+  std::int64_t max;       ///< largest value
   std::string_view value;
 };
 
@@ -29,7 +29,7 @@ const Format& format_of(TraceFormat format) {
 }
 
 constexpr std::size_t kShown = 40;  // characters of a wrong value in an error
-constexpr std::int64_t kMostCores = 10'000, kMostMebibytes = 1'000'000'000;
+constexpr std::int64_t kMaxCores = 10'000, kMaxMebibytes = 1'000'000'000;
 constexpr std::int64_t kKibPerMib = 1'024;
 
 std::vector<std::string_view> split(std::string_view text, char at) {
@@ -57,22 +57,22 @@ class LineReader {
     }
     row.name = columns_.front();
     if (format_.heads > 1) {
-      row.vcpus = column(1, 1, kMostCores, "a number of cores");
-      row.memory.count = column(3, 1, kMostMebibytes, "RAM in MB") * kKibPerMib;
+      row.vcpus = column(1, 1, kMaxCores, "a number of cores");
+      row.memory.count = column(3, 1, kMaxMebibytes, "RAM in MB") * kKibPerMib;
     }
     for (std::size_t i = format_.heads; i < columns_.size(); ++i)
       row.per_mille.push_back(
-          static_cast<std::int16_t>(column(i, 0, format_.most, format_.value) * format_.scale));
+          static_cast<std::int16_t>(column(i, 0, format_.max, format_.value) * format_.scale));
     return row;
   }
 
   std::string wrong;
 
  private:
-  std::int64_t column(std::size_t place, std::int64_t least, std::int64_t most,
+  std::int64_t column(std::size_t place, std::int64_t min, std::int64_t max,
                       std::string_view expected) {
     const std::string_view text = columns_[place];
-    const auto value = actors::to_number(text, least, most);
+    const auto value = actors::to_number(text, min, max);
     if (!value && wrong.empty())
       wrong = fmt::format("column {} is '{}'; expected {}", place + 1, text.substr(0, kShown),
                           expected);

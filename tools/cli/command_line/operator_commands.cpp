@@ -90,9 +90,9 @@ std::string clock_to_ms(std::string& text) {
 }
 
 std::string no_length(const std::string& ms) {
-  constexpr double kLongest = 366.0 * 24 * 3'600'000;
+  constexpr double kMax = 366.0 * 24 * 3'600'000;
   const double length = std::strtod(ms.c_str(), nullptr);
-  return length >= 1 && length <= kLongest ? "" : "must be from 1ms to 366d";
+  return length >= 1 && length <= kMax ? "" : "must be from 1ms to 366d";
 }
 
 /// Adds --for and --until. Both set `for_ms`.

@@ -54,7 +54,8 @@ bool is_subject(const Subjects& subjects, const actors::ports::DefinedDomain& do
 std::vector<Probe> probes_for(const std::set<Resource>& resources) {
   std::vector<Probe> out(1);
   for (const Resource& resource : resources) {
-    if (actors::json_text(out.back()).size() > actors::ports::kLongestProbe / 2) out.emplace_back();
+    if (actors::json_text(out.back()).size() > actors::ports::kMaxProbeBytes / 2)
+      out.emplace_back();
     out.back().resources.push_back(resource);
   }
   return out;
@@ -268,7 +269,7 @@ void Examination::probe_targets() {
   for (const HostSeen& host : pool_.hosts)
     for (const auto& [vm, result] : host.probed_vms)
       if (const auto named = resources_of(result);
-          actors::json_text(named).size() <= actors::ports::kLongestProbe)
+          actors::json_text(named).size() <= actors::ports::kMaxProbeBytes)
         all.insert(named.begin(), named.end());
   const std::vector<Probe> probes = probes_for(all);
   for (HostSeen& host : pool_.hosts)

@@ -29,10 +29,10 @@ std::string_view word_of(Answer answer) {
 
 template <class List, class Text>
 std::size_t width_of(const List& list, std::string_view head, Text text) {
-  std::size_t most = head.size();
+  std::size_t max = head.size();
   for (const auto& one : list)
-    most = std::max(most, std::string_view{text(one)}.size());
-  return most + kGap;
+    max = std::max(max, std::string_view{text(one)}.size());
+  return max + kGap;
 }
 
 std::string table(const PoolSeen& pool, const std::vector<Row>& rows) {
@@ -84,11 +84,11 @@ std::vector<Said> gathered(const std::vector<Row>& rows) {
 }
 
 std::string moves_of(const Said& said) {
-  constexpr std::size_t kMost = 5;
+  constexpr std::size_t kMax = 5;
   std::string out;
-  for (std::size_t i = 0; i < std::min(said.moves.size(), kMost); ++i)
+  for (std::size_t i = 0; i < std::min(said.moves.size(), kMax); ++i)
     out += (i > 0 ? ", " : "") + said.moves[i];
-  if (said.moves.size() > kMost) out += fmt::format(" and {} more", said.moves.size() - kMost);
+  if (said.moves.size() > kMax) out += fmt::format(" and {} more", said.moves.size() - kMax);
   return out;
 }
 

@@ -32,8 +32,8 @@ constexpr std::int64_t kMcoresPerCore = 1'000;
 // name, one after the other.
 template <class Vms>
 std::string unique_word(const std::string& name, const Vms& others) {
-  constexpr std::size_t kLongest = 50;
-  std::string word = name.substr(0, kLongest);
+  constexpr std::size_t kMax = 50;
+  std::string word = name.substr(0, kMax);
   std::ranges::replace_if(
       word, [](unsigned char c) { return std::isalnum(c) == 0 && c != '.' && c != '-'; }, '_');
   const auto is_word = [&](const auto& other) { return other.second.name == word; };

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "actors/energy/books.h"
+#include "actors/energy/accounts.h"
 #include "actors/pool/pool.h"
 
 namespace tools::cli {
@@ -51,7 +51,7 @@ class RecordedLoads {
   std::map<actors::HostId, HostSeen> hosts_;
   std::map<actors::VmId, VmSeen> vms_;
   actors::Settings settings_;
-  actors::EnergyBooks books_{{}};
+  actors::EnergyAccounts books_{{}};
   reactor::Instant next_{};
   reactor::Duration lacked_{};
   std::size_t looks_ = 0;

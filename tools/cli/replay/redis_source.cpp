@@ -18,7 +18,7 @@ using reactor::Result;
 
 namespace {
 
-constexpr reactor::Duration kPatience{10'000};  // a page with snapshots can take long
+constexpr reactor::Duration kRedisTimeout{10'000};  // a page with snapshots can take long
 constexpr const char* kPage = "200";
 constexpr std::size_t kPageEntries = 200;
 
@@ -44,7 +44,7 @@ class RedisSource final : public JournalSource {
           [&](const Result<drivers::redis::Value>& reply) {
             reply.ok() ? finish(page, parse_entries(reply.value())) : finish(page, reply.error());
           },
-          kPatience);
+          kRedisTimeout);
       loop_.run();
       if (!page->ok()) return page->error();
       for (const drivers::redis::Entry& entry : page->value())
@@ -69,7 +69,7 @@ class RedisSource final : public JournalSource {
             read_stats(*reply.value(), read);
             finish(found, last != before);
           },
-          kPatience);
+          kRedisTimeout);
       loop_.run();
       if (!found->ok()) return found->error();
       if (!found->value()) break;
@@ -80,7 +80,7 @@ class RedisSource final : public JournalSource {
  private:
   bool connected() {
     if (connection_.up()) return true;
-    loop_.after(kPatience, [this] {
+    loop_.after(kRedisTimeout, [this] {
       if (!connection_.up()) loop_.stop();
     });
     loop_.run();

@@ -28,7 +28,7 @@ std::optional<Definition> read_definition(const std::string& path) {
 }
 
 std::size_t cost_of(const Definition& definition) {
-  return std::max(definition.xml.size(), Definitions::kLeastBytes);
+  return std::max(definition.xml.size(), Definitions::kMinBytes);
 }
 
 // The agent of a host that returns starts a VM with `manage=no` without asking the controller.

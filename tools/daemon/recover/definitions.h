@@ -34,8 +34,8 @@ Summary summary_of(const Definition& definition);
 
 class Definitions {
  public:
-  /// Each definition counts as at least kLeastBytes, so a host has at most 2048 of them.
-  static constexpr std::size_t kBytesOfHost = 32 << 20, kLeastBytes = 16 << 10;
+  /// Each definition counts as at least kMinBytes, so a host has at most 2048 of them.
+  static constexpr std::size_t kBytesOfHost = 32 << 20, kMinBytes = 16 << 10;
 
   /// Reads the folder, and skips damaged files.
   explicit Definitions(std::string folder);

@@ -3,7 +3,7 @@
 
 #include "actors/base/text.h"
 #include "actors/policy/cluster_view.h"
-#include "actors/pool/shut_off.h"
+#include "actors/pool/start_checks.h"
 #include "drivers/xml/domain_xml.h"
 #include "tools/daemon/recover/survey.h"
 
@@ -149,7 +149,7 @@ class Facts {
   // A definition needs no free memory, and is not worth a wake.
   const actors::HostView* awake_host_for(const actors::ports::VmRequirements& vm) {
     for (const actors::HostView& view : cluster_.hosts())
-      if (view.awake && view.wait && pool_.least_memory(vm.memory) <= view.most.memory &&
+      if (view.awake && view.wait && pool_.min_memory(vm.memory) <= view.max.memory &&
           !actors::why_not({pool_, *view.host, vm.vm, {}, actors::Asker::planner, nullptr, &vm}))
         return &view;
     return nullptr;
@@ -165,7 +165,7 @@ class Facts {
       const auto needs = step.action == Action::create ? needs_of(one) : std::nullopt;
       actors::HostView* view = needs ? view_of(step.host) : nullptr;
       if (!view) continue;
-      view->memory = view->memory + pool_.least_memory(needs->memory);
+      view->memory = view->memory + pool_.min_memory(needs->memory);
       ++view->vms;
     }
   }

@@ -4,7 +4,7 @@
 
 namespace recover {
 
-using actors::RecoveryStep;
+using actors::ResumeStep;
 using actors::ports::DomainStatus;
 
 // An operator waits, so there are few attempts and short pauses.
@@ -42,15 +42,15 @@ void Resumer::polled(const DomainStatus& source, const DomainStatus& target) {
 }
 
 // The next poll shows whether the source has stopped, and whether the connection is closed.
-void Resumer::take(RecoveryStep step) {
-  using enum RecoveryStep;
+void Resumer::take(ResumeStep step) {
+  using enum ResumeStep;
   const auto ignore = [](const auto&) {};
   if (step == end_incoming || step == pause_and_end)
     tools_.ports.commands.give(plan_.target, closing_command(), ignore);
   if (step == pause_source || step == pause_and_end)
     tools_.ports.hypervisor.act({plan_.source, plan_.vm, actors::ports::DomainAct::pause_postcopy},
                                 ignore);
-  if (step == RecoveryStep::resume) call_libvirt();
+  if (step == ResumeStep::resume) call_libvirt();
   if (step == tell_half_open)
     fail("the agent of " + plan_.target.text + " has not closed the broken connection");
   if (step == tell_stuck || step == tell_waits) fail("QEMU hangs");
@@ -60,7 +60,7 @@ void Resumer::take(RecoveryStep step) {
 // The command must expire before our next step, which comes sooner than the controller's would.
 actors::ports::AgentCommand Resumer::closing_command() const {
   auto out = actors::closing_command(tools_.pool(), plan_, tools_.controller.reconciler().epoch());
-  out.ttl = actors::Recovery::command_ttl(settings_);
+  out.ttl = actors::PostcopyResume::command_ttl(settings_);
   return out;
 }
 

@@ -22,7 +22,7 @@ class Resumer {
   }
   void poll();
   void polled(const actors::ports::DomainStatus& source, const actors::ports::DomainStatus& target);
-  void take(actors::RecoveryStep step);
+  void take(actors::ResumeStep step);
   actors::ports::AgentCommand closing_command() const;
   void call_libvirt();
   void fail(const std::string& why);
@@ -32,7 +32,7 @@ class Resumer {
   std::int64_t runs_ = 0;
   actors::MigrationPlan plan_;
   actors::MigrationSettings settings_;
-  actors::Recovery recovery_;
+  actors::PostcopyResume recovery_;
   std::string last_error_;
   actors::ports::Done<reactor::Unit> done_;
 };

@@ -4,7 +4,7 @@
 #include <nlohmann/json.hpp>
 
 #include "actors/base/json.h"
-#include "actors/pool/shut_off.h"
+#include "actors/pool/start_checks.h"
 
 namespace recover {
 
@@ -26,7 +26,7 @@ struct Service::Request {
 
 namespace {
 
-constexpr std::size_t kMostJobs = 16;
+constexpr std::size_t kMaxJobs = 16;
 
 Json json_of(const Case& one) {
   Json out{{"id", one.vm.text()}, {"name", one.picture.name}, {"why", one.verdict.why}};
@@ -118,9 +118,9 @@ reactor::Result<Json> Service::begin(const Request& request) {
   const auto oldest = std::ranges::find_if(jobs_, [](const auto& job) {
     return job.second.findings && (!job.second.progress || job.second.progress->over);
   });
-  if (jobs_.size() >= kMostJobs && oldest == jobs_.end())
+  if (jobs_.size() >= kMaxJobs && oldest == jobs_.end())
     return Error{Errc::busy, "too many of these commands are running; try again"};
-  if (jobs_.size() >= kMostJobs) jobs_.erase(oldest);
+  if (jobs_.size() >= kMaxJobs) jobs_.erase(oldest);
   Job& job = jobs_[++last_job_] = {question.value()};
   surveyor_.look(job.question, [&job](Findings found) { job.findings = std::move(found); });
   return Json{{"type", "recover"}, {"job", last_job_}};

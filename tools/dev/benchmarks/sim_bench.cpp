@@ -1,4 +1,4 @@
-// What whole simulations cost, with their start: the models, the controller, the referee and the
+// What whole simulations cost, with their start: the models, the controller, the checker and the
 // energy books. An item is one VM for one second. bench.md has the goals.
 #include <benchmark/benchmark.h>
 #include <malloc.h>
@@ -33,7 +33,7 @@ double peak_mib() {
 }
 
 void measure(benchmark::State& state, const Scenario& scenario,
-             const experiments::RunWishes& wishes = {}) {
+             const experiments::RunOptions& wishes = {}) {
   reset_peak_memory();
   experiments::Outcome outcome;
   for ([[maybe_unused]] auto _ : state)

@@ -11,7 +11,7 @@ namespace workload {
 namespace {
 
 constexpr double kTaskS = 0.01;
-constexpr double kPatienceS = 1;  // a task that waited longer is dropped
+constexpr double kTaskTimeoutS = 1;  // a task that waited longer is dropped
 constexpr unsigned kPagesPerMib = (1 << 20) / sizeof(Page);
 
 bool is_valid(const Load& load) {
@@ -98,7 +98,7 @@ double Worker::gap_s() {
 
 // The writes are part of the 10 ms. If they take longer, the guest uses more CPU than it was told.
 bool Worker::work(double now_s) {
-  for (; next_task_s_ < now_s - kPatienceS; next_task_s_ += gap_s())
+  for (; next_task_s_ < now_s - kTaskTimeoutS; next_task_s_ += gap_s())
     ++dropped_;
   if (next_task_s_ > now_s) return false;
   next_task_s_ += gap_s();

@@ -53,17 +53,17 @@ Second all_asleep(const Scenario& scenario) {
 
 // The floor knows only sums. The first hosts get equal parts of them, as the load of one VM.
 Second at_floor(const Scenario& scenario, const PowerFloor& floor, const Wanted& wanted) {
-  const PowerFloor::Least least = floor.at(wanted);
+  const PowerFloor::Least min = floor.at(wanted);
   Second out = all_asleep(scenario);
-  for (std::int64_t n = 0; n < least.hosts_on; ++n) {
-    const auto part = [&](std::int64_t sum) { return (sum + n) / least.hosts_on; };
+  for (std::int64_t n = 0; n < min.hosts_on; ++n) {
+    const auto part = [&](std::int64_t sum) { return (sum + n) / min.hosts_on; };
     HostSecond& host = out.hosts[static_cast<std::size_t>(n)];
     host.power = HostPower::awake;
-    host.idle_milliwatts = host.milliwatts + part(least.awake_mw);
-    host.milliwatts = host.idle_milliwatts + part(least.load_mw);
-    host.vms = {{0, part(least.served)}};
+    host.idle_milliwatts = host.milliwatts + part(min.awake_mw);
+    host.milliwatts = host.idle_milliwatts + part(min.load_mw);
+    host.vms = {{0, part(min.served)}};
   }
-  out.lost_ns = (std::reduce(wanted.begin(), wanted.end()) - least.served) * kNsPerUcoreSecond;
+  out.lost_ns = (std::reduce(wanted.begin(), wanted.end()) - min.served) * kNsPerUcoreSecond;
   if (out.lost_ns > 0) out.sla.lacking = kSecond;
   return out;
 }
@@ -130,12 +130,12 @@ Second summed_up(Second second, const Scenario& scenario, const Wanted& wanted) 
 
 }  // namespace
 
-void run_none(const Scenario& scenario, Audience& audience) {
+void run_none(const Scenario& scenario, Observer& observer) {
   reactor::VirtualLoop loop;
   const bool paper = scenario.baseline == Baseline::paper;
   World world{loop, paper ? each_on_its_own(scenario) : all_awake(scenario)};
   const Migrator nobody_moves{loop, world, scenario.link};
-  Recorder recorder{world, nobody_moves, scenario.switches, audience};
+  Recorder recorder{world, nobody_moves, scenario.switches, observer};
   for (Instant now{}; now <= Instant{scenario.length}; now += kSecond) {
     loop.run_until(now);
     recorder.look(now);
@@ -143,7 +143,7 @@ void run_none(const Scenario& scenario, Audience& audience) {
 }
 
 // Each second has the loads of its beginning.
-void run_ideal(const Scenario& scenario, Audience& audience) {
+void run_ideal(const Scenario& scenario, Observer& observer) {
   reactor::VirtualLoop loop;
   World world{loop, scenario};
   const PowerFloor floor{scenario};
@@ -163,7 +163,7 @@ void run_ideal(const Scenario& scenario, Audience& audience) {
     second.wanted = world.totals().wanted;
     if (now > Instant{}) so_far += each_second;
     second.sla = so_far;
-    audience.second_over(second);
+    observer.second_over(second);
   }
 }
 

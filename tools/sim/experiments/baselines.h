@@ -9,13 +9,13 @@
 // each second, all VMs are packed again by First Fit, and hosts without VMs sleep.
 #pragma once
 
-#include "tools/sim/experiments/books.h"
+#include "tools/sim/experiments/observer.h"
 
 namespace experiments {
 
 namespace sim = drivers::sim;
 
-void run_none(const sim::Scenario& scenario, Audience& audience);
-void run_ideal(const sim::Scenario& scenario, Audience& audience);
+void run_none(const sim::Scenario& scenario, Observer& observer);
+void run_ideal(const sim::Scenario& scenario, Observer& observer);
 
 }  // namespace experiments

@@ -23,10 +23,10 @@ constexpr std::int64_t kKibPerGib = 1'048'576;
 constexpr std::uint64_t kOfFaults = 2;  // branch of the random generator; 1 is for the loads
 
 Duration longest_precopy(const Scenario& scenario) {
-  actors::Kib most{};
+  actors::Kib max{};
   for (const VmModel& vm : scenario.vms)
-    most = std::max(most, vm.memory);
-  return scenario.settings.migration.precopy_timeout_per_gib * most.count / kKibPerGib;
+    max = std::max(max, vm.memory);
+  return scenario.settings.migration.precopy_timeout_per_gib * max.count / kKibPerGib;
 }
 
 bool copies_first(const Scenario& scenario) {
@@ -41,7 +41,7 @@ Duration looks_of(const Scenario& scenario) {
 // Time for resuming a broken postcopy: one attempt that hangs, and all pauses between attempts.
 Duration resumes_take(const actors::MigrationSettings& migration) {
   return migration.half_open_timeout + migration.resume_timeout +
-         migration.resume_wait * actors::Recovery::kLongestWaits * migration.resume_tries;
+         migration.resume_wait * actors::PostcopyResume::kMaxWaits * migration.resume_tries;
 }
 
 // The sum of all limits, because one wait can follow another.

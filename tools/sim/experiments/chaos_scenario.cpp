@@ -22,8 +22,8 @@ constexpr Duration kLength{300'000}, kCalm{180'000};  // kCalm: from then on, th
 constexpr std::int64_t kKibPerMib = 1'024, kMibPerGib = 1'024;
 constexpr std::int64_t kMegabyte = 1'000'000;
 constexpr Ucores kPercent = 10'000;
-constexpr std::int64_t kLeastBytes = 100 * kMegabyte;  // bandwidth of the slowest link
-constexpr std::int64_t kMostDirty = kLeastBytes / 8;   // low enough for every precopy to end
+constexpr std::int64_t kMinBytes = 100 * kMegabyte;  // bandwidth of the slowest link
+constexpr std::int64_t kMaxDirty = kMinBytes / 8;    // low enough for every precopy to end
 
 // Some pools test that hosts wake (power.wake_test.mode), and some have a reserve of awake hosts.
 void draw_power(Random& random, actors::PowerSettings& out) {
@@ -96,7 +96,7 @@ std::vector<actors::VmRule> rules(Random random) {
 }
 
 LinkModel link(Random random) {
-  return {.bytes_s = random.between(kLeastBytes, 12 * kLeastBytes),
+  return {.bytes_s = random.between(kMinBytes, 12 * kMinBytes),
           .usable_pct = random.between(50, 100),
           .setup = ms(random, 200, 1'500),
           .downtime = ms(random, 50, 500),
@@ -201,7 +201,7 @@ VmModel vm(Random random, std::int64_t place, const actors::HostId& on) {
           .on = on,
           .vcpus = vcpus,
           .memory = {random.between(256, 2'048) * kKibPerMib},
-          .dirty_bytes = random.between(0, kMostDirty),
+          .dirty_bytes = random.between(0, kMaxDirty),
           .load = load(random.branch(0), vcpus),
           .has_snapshot = place % 3 == 1};
 }
@@ -211,9 +211,9 @@ std::vector<VmModel> vms(const Random& random, const std::vector<HostModel>& hos
   std::vector<VmModel> out;
   for (const HostModel& host : hosts) {
     Random here = random.branch(out.size());
-    const std::int64_t most = host.plan.role == Role::warehouse ? here.between(1, 6) : 1;
+    const std::int64_t max = host.plan.role == Role::warehouse ? here.between(1, 6) : 1;
     if (host.asleep || (host.plan.role == Role::server && here.chance(700))) continue;
-    for (std::int64_t i = 0; i < most; ++i) {
+    for (std::int64_t i = 0; i < max; ++i) {
       const auto place = static_cast<std::int64_t>(out.size());
       out.push_back(vm(here.branch(static_cast<std::uint64_t>(i)), place, host.plan.name));
     }

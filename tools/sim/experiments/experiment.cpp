@@ -5,8 +5,8 @@
 
 #include "reactor/invariant.h"
 #include "tools/sim/experiments/baselines.h"
-#include "tools/sim/experiments/bookkeeper.h"
 #include "tools/sim/experiments/chaos.h"
+#include "tools/sim/experiments/run_totals.h"
 #include "tools/sim/experiments/simulation.h"
 
 namespace experiments {
@@ -17,21 +17,21 @@ using actors::ports::MigrationMode;
 
 namespace {
 
-/// Passes everything on to several audiences.
-class All final : public Audience {
+/// Passes everything on to several observers.
+class All final : public Observer {
  public:
-  explicit All(std::vector<Audience*> audiences) : audiences_(std::move(audiences)) {}
+  explicit All(std::vector<Observer*> observers) : observers_(std::move(observers)) {}
   void second_over(const Second& second) override {
-    for (Audience* each : audiences_)
+    for (Observer* each : observers_)
       each->second_over(second);
   }
   void migration_over(const MigrationRecord& migration) override {
-    for (Audience* each : audiences_)
+    for (Observer* each : observers_)
       each->migration_over(migration);
   }
 
  private:
-  const std::vector<Audience*> audiences_;
+  const std::vector<Observer*> observers_;
 };
 
 MigrationMode mode_of(RunKind kind) {
@@ -46,41 +46,42 @@ MigrationMode mode_of(RunKind kind) {
   INVARIANT(false);
 }
 
-std::vector<std::string> run_controller(const Scenario& scenario, const RunWishes& wishes,
-                                        Audience& audience) {
-  Simulation simulation{
-      scenario,
-      {.journal = wishes.on_entry != nullptr, .audience = &audience, .policies = wishes.policies}};
+std::vector<std::string> run_controller(const Scenario& scenario, const RunOptions& options,
+                                        Observer& observer) {
+  Simulation simulation{scenario,
+                        {.journal = options.on_entry != nullptr,
+                         .observer = &observer,
+                         .policies = options.policies}};
   SimStore& stream = simulation.models().store();
-  if (wishes.on_entry)
-    stream.read_by([&](const SimStore::Entry& entry) { wishes.on_entry(stream, entry); });
+  if (options.on_entry)
+    stream.read_by([&](const SimStore::Entry& entry) { options.on_entry(stream, entry); });
   // Only a fault delays an entry, or makes a controller read samples again.
-  if (wishes.on_entry && scenario.faults.empty()) stream.keep_stats(Duration{1'000});
+  if (options.on_entry && scenario.faults.empty()) stream.keep_stats(Duration{1'000});
   std::vector<std::string> restless;
-  if (wishes.must_settle) restless = come_to_rest(simulation, scenario);
+  if (options.must_settle) restless = come_to_rest(simulation, scenario);
   simulation.run_until(Instant{scenario.length});
-  std::vector<std::string> broken = simulation.referee().broken();
+  std::vector<std::string> broken = simulation.checker().broken();
   std::ranges::copy(restless, std::back_inserter(broken));
   return broken;
 }
 
-std::vector<std::string> run_any(Scenario& scenario, RunKind kind, const RunWishes& wishes,
-                                 Audience& audience) {
-  if (kind == RunKind::none) return run_none(scenario, audience), std::vector<std::string>{};
-  if (kind == RunKind::ideal) return run_ideal(scenario, audience), std::vector<std::string>{};
+std::vector<std::string> run_any(Scenario& scenario, RunKind kind, const RunOptions& options,
+                                 Observer& observer) {
+  if (kind == RunKind::none) return run_none(scenario, observer), std::vector<std::string>{};
+  if (kind == RunKind::ideal) return run_ideal(scenario, observer), std::vector<std::string>{};
   scenario.settings.migration.mode = mode_of(kind);
-  return run_controller(scenario, wishes, audience);
+  return run_controller(scenario, options, observer);
 }
 
 }  // namespace
 
-Outcome run(Scenario scenario, RunKind kind, const RunWishes& wishes) {
-  Bookkeeper books;
-  std::vector<Audience*> audiences = wishes.audiences;
-  audiences.push_back(&books);
-  All audience{std::move(audiences)};
-  std::vector<std::string> broken = run_any(scenario, kind, wishes, audience);
-  Outcome out{books.summary(), std::move(broken)};
+Outcome run(Scenario scenario, RunKind kind, const RunOptions& options) {
+  RunTotals totals;
+  std::vector<Observer*> observers = options.observers;
+  observers.push_back(&totals);
+  All observer{std::move(observers)};
+  std::vector<std::string> broken = run_any(scenario, kind, options, observer);
+  Outcome out{totals.summary(), std::move(broken)};
   out.summary.seed = scenario.seed;
   out.summary.kind = kind;
   if (has_controller(kind)) out.summary.policy = scenario.settings.policy;

@@ -3,18 +3,18 @@
 
 #include "actors/policy/policy.h"
 #include "drivers/sim/sim_store.h"
-#include "tools/sim/experiments/books.h"
+#include "tools/sim/experiments/observer.h"
 
 namespace experiments {
 
 namespace sim = drivers::sim;
 
 /// What the caller wants in addition to the sums. Only `policies` can change the run.
-struct RunWishes {
+struct RunOptions {
   /// Gets each journal entry when it is written. The stream still has its samples then. Empty:
   /// no journal. Baselines never have one.
   std::function<void(const sim::SimStore&, const sim::SimStore::Entry&)> on_entry;
-  std::vector<Audience*> audiences{};
+  std::vector<Observer*> observers{};
   bool must_settle = false;  ///< if the pool has not settled at the end, add this to `broken`
   actors::PolicyFactory policies = actors::make_policy;  ///< must know the scenario's policy
 };
@@ -25,7 +25,7 @@ struct Outcome {
 };
 
 /// Seed and policy come from the scenario, the migration mode from `kind`.
-Outcome run(sim::Scenario scenario, sim::RunKind kind, const RunWishes& wishes = {});
+Outcome run(sim::Scenario scenario, sim::RunKind kind, const RunOptions& options = {});
 
 /// Returns false for the two baselines.
 constexpr bool has_controller(sim::RunKind kind) {

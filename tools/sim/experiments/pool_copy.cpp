@@ -5,19 +5,19 @@
 #include <algorithm>
 
 #include "actors/base/json_text.h"
-#include "actors/pool/doubt.h"
+#include "actors/pool/blockers.h"
 
 namespace experiments {
 
 namespace {
 
 // The simulator needs sizes above 0 and must not overflow, whatever a host reports.
-constexpr std::int64_t kMostCores = 10'000, kMostKib = 1LL << 36, kLeastKib = 1'024;
+constexpr std::int64_t kMaxCores = 10'000, kMaxKib = 1LL << 36, kMinKib = 1'024;
 // A dry run measures no migration. We assume a network of 1 Gbit/s.
 constexpr std::int64_t kBytesPerSecond = 110 << 20;
 
 actors::Kib plausible(std::int64_t kib) {
-  return {std::clamp(kib, kLeastKib, kMostKib)};
+  return {std::clamp(kib, kMinKib, kMaxKib)};
 }
 
 std::string shape_of(const actors::Pool& real) {
@@ -44,7 +44,7 @@ actors::HostConfig config_of(const actors::Host& host) {
 drivers::sim::HostModel host_model(const actors::Pool& real, const actors::Host& host) {
   const actors::PowerProfile& profile = host.actor.profile();
   const std::int64_t mcores =
-      std::clamp<std::int64_t>(real.capacity(host).count, 1, kMostCores * 1'000);
+      std::clamp<std::int64_t>(real.capacity(host).count, 1, kMaxCores * 1'000);
   drivers::sim::HostModel out;
   out.plan = config_of(host);
   out.capacity = {mcores};
@@ -127,7 +127,7 @@ drivers::sim::VmModel PoolCopy::model_of(reactor::Instant now, const actors::Poo
   drivers::sim::VmModel out;
   out.id = id;
   out.name = vm.name;
-  out.vcpus = std::clamp<std::int64_t>(vm.vcpus, 1, kMostCores);
+  out.vcpus = std::clamp<std::int64_t>(vm.vcpus, 1, kMaxCores);
   out.memory = plausible(vm.max_memory.count);
   if (!fills_memory(vm))
     out.resident_pct = std::clamp<std::int64_t>(

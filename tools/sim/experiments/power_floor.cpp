@@ -36,7 +36,7 @@ PowerLine line_of(const HostModel& host) {
 }
 
 // The least memory that an admission counts for this VM, in KiB.
-std::int64_t least_memory(const VmModel& vm, const actors::Settings& settings) {
+std::int64_t min_memory(const VmModel& vm, const actors::Settings& settings) {
   return std::max(vm.memory.count * 100 / settings.memory_overcommit_pct,
                   vm.memory.count * vm.resident_pct / 100);
 }
@@ -64,7 +64,7 @@ PowerFloor::PowerFloor(const Scenario& scenario) {
   std::map<HostId, std::int64_t> at_first;
   std::int64_t smallest = INT64_MAX;
   for (const VmModel& vm : scenario.vms) {
-    const std::int64_t memory = least_memory(vm, settings);
+    const std::int64_t memory = min_memory(vm, settings);
     at_first[vm.on] += memory;
     memory_ += memory;
     smallest = std::min(smallest, memory);

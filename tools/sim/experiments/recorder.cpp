@@ -22,8 +22,8 @@ Ucores mean(std::int64_t ns, std::int64_t ms) {
 }  // namespace
 
 Recorder::Recorder(World& world, const Migrator& migrator, const std::vector<SwitchModel>& switches,
-                   Audience& audience)
-    : world_(world), migrator_(migrator), audience_(audience), counted_(world.hosts().size()) {
+                   Observer& observer)
+    : world_(world), migrator_(migrator), observer_(observer), counted_(world.hosts().size()) {
   second_.hosts.resize(world.hosts().size());
   for (const SwitchModel& each : switches)
     second_.switches.push_back(each.milliwatts);
@@ -35,7 +35,7 @@ void Recorder::look(Instant now) {
   for (std::size_t host = 0; host < second_.hosts.size(); ++host)
     look_at_host(host, passed.count());
   sum_up();
-  audience_.second_over(second_);
+  observer_.second_over(second_);
 }
 
 void Recorder::look_at_host(std::size_t place, std::int64_t ms) {

@@ -1,7 +1,7 @@
-// Reads the simulated world once a second and reports the result to an audience.
+// Reads the simulated world once a second and reports the result to an observer.
 #pragma once
 
-#include "tools/sim/experiments/books.h"
+#include "tools/sim/experiments/observer.h"
 
 namespace experiments {
 
@@ -11,7 +11,7 @@ class Recorder {
  public:
   /// All arguments except `switches` must outlive this object.
   Recorder(sim::World& world, const sim::Migrator& migrator,
-           const std::vector<sim::SwitchModel>& switches, Audience& audience);
+           const std::vector<sim::SwitchModel>& switches, Observer& observer);
 
   /// Call this at each whole second, from zero on.
   void look(sim::Instant now);
@@ -33,7 +33,7 @@ class Recorder {
 
   sim::World& world_;
   const sim::Migrator& migrator_;
-  Audience& audience_;
+  Observer& observer_;
   Second second_;  ///< used again for each second, so that its lists keep their memory
   std::vector<Counted> counted_;
   std::vector<Counter> before_;

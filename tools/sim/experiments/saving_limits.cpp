@@ -128,7 +128,7 @@ class SavingLimits {
   std::int64_t fewest_hosts(Amount need, Amount actors::Load::* kind) const {
     std::vector<Amount> sizes;
     for (const actors::Host* host : shadow_.in_order())
-      sizes.push_back(host->terms.admission.most.*kind);
+      sizes.push_back(host->terms.admission.max.*kind);
     std::ranges::sort(sizes, std::ranges::greater{});
     std::int64_t count = 0;
     for (auto size = sizes.begin(); size != sizes.end() && need.count > 0; ++size, ++count)

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "actors/inventory/both_ends.h"
-#include "actors/pool/shut_off.h"
+#include "actors/pool/start_checks.h"
 
 namespace experiments {
 

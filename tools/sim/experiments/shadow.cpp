@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "actors/energy/books.h"
+#include "actors/energy/accounts.h"
 #include "tools/sim/experiments/pool_copy.h"
 #include "tools/sim/experiments/saving_limits.h"
 #include "tools/sim/experiments/simulation.h"
@@ -13,10 +13,10 @@ namespace experiments {
 namespace {
 
 constexpr reactor::Duration kShadowStep{1'000}, kBetweenReviews{10'000};
-constexpr reactor::Duration kLongestWait{60'000};  // for the first reports of a host or a VM
+constexpr reactor::Duration kMaxWait{60'000};  // for the first reports of a host or a VM
 constexpr reactor::Duration kShadowKnowsHosts{15'000};
 // A new run forgets the VMs that have ended, so the memory of a shadow stays limited.
-constexpr reactor::Duration kLongestRun = std::chrono::days{1};
+constexpr reactor::Duration kMaxRun = std::chrono::days{1};
 constexpr std::size_t kStepsBetweenModels = 60;  // a model costs a preflight for each host
 
 bool is_complete(const actors::Pool& real) {
@@ -45,12 +45,12 @@ std::string action_of(const actors::Change& line, const actors::Pool& pool) {
 }  // namespace
 
 std::vector<Savings::Limit> Savings::main_limits() const {
-  constexpr std::size_t kMost = 10;
+  constexpr std::size_t kMax = 10;
   std::vector<Limit> out;
   for (const auto& [key, limit] : limits)
     if (limit.lasted * 20 >= covered) out.push_back(limit);
   std::ranges::stable_sort(out, std::ranges::greater{}, &Limit::lasted);
-  out.resize(std::min(out.size(), kMost));
+  out.resize(std::min(out.size(), kMax));
   return out;
 }
 
@@ -59,7 +59,7 @@ struct Shadow::Run {
   PoolCopy copy;
   std::optional<Simulation> simulation{};
   std::map<actors::VmId, std::size_t> vms{};  ///< the index of each VM in the world
-  actors::EnergyBooks books{{}};
+  actors::EnergyAccounts books{{}};
   actors::ports::Joules booked{};
   reactor::Duration age{};
 
@@ -71,7 +71,7 @@ Shadow::Shadow(Savings earlier, Tail tail) : savings_(std::move(earlier)), tail_
 Shadow::~Shadow() = default;
 
 void Shadow::second(reactor::Instant now, const actors::Pool& real) {
-  if (!run_ && !is_complete(real) && (waited_ += kShadowStep) < kLongestWait) return;
+  if (!run_ && !is_complete(real) && (waited_ += kShadowStep) < kMaxWait) return;
   if (hosts_to_copy(real).empty()) return;
   if (!run_ || is_outdated(real)) begin_run(now, real);
   follow_watts(real);
@@ -87,7 +87,7 @@ void Shadow::second(reactor::Instant now, const actors::Pool& real) {
 
 bool Shadow::is_outdated(const actors::Pool& real) const {
   return run_->age % kBetweenReviews == reactor::Duration{} &&
-         (run_->age >= kLongestRun || run_->copy.is_outdated(real));
+         (run_->age >= kMaxRun || run_->copy.is_outdated(real));
 }
 
 // If a host has joined with its VMs, all VMs begin where they really are.
@@ -127,8 +127,7 @@ void Shadow::follow_vm(reactor::Instant now, const actors::Pool& real, const act
   const actors::VmActor& actor = real.vms.at(id).actor;
   const auto host = real.hosts.find(actor.host());
   if (host == real.hosts.end()) return;
-  const bool known =
-      actor.state() != actors::VmState::unknown || now - actor.since() > kLongestWait;
+  const bool known = actor.state() != actors::VmState::unknown || now - actor.since() > kMaxWait;
   if (!run_->vms.contains(id) && !known) return;
   if (!run_->vms.contains(id))
     run_->vms.emplace(id, world.add_vm(id, run_->copy.model_of(now, real, id)));

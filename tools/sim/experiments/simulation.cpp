@@ -29,12 +29,12 @@ Simulation::Simulation(const Scenario& scenario, SimulationOptions options)
     : settings_(scenario.settings),
       options_(std::move(options)),
       models_(loop_, scenario),
-      referee_(loop_, models_, scenario.settings) {
+      checker_(loop_, models_, scenario.settings) {
   if (options_.journal || started_again(scenario)) models_.store().keep_stats(kStatsKept);
-  if (options_.audience) {
-    recorder_.emplace(models_.world(), models_.migrator(), scenario.switches, *options_.audience);
+  if (options_.observer) {
+    recorder_.emplace(models_.world(), models_.migrator(), scenario.switches, *options_.observer);
     models_.migrator().on_end(
-        [to = options_.audience](const auto& over) { to->migration_over(over); });
+        [to = options_.observer](const auto& over) { to->migration_over(over); });
   }
   models_.on_controller([this] { kill_controller(); }, [this] { start_controller(); });
   start_controller();
@@ -44,11 +44,11 @@ Simulation::Simulation(const Scenario& scenario, SimulationOptions options)
 
 // A new controller knows only its settings and what it reads from Redis and libvirt.
 void Simulation::start_controller() {
-  referee_.controller_starts();
-  ports_ = std::make_unique<PortsOfOneStart>(
+  checker_.controller_starts();
+  ports_ = std::make_unique<CheckedPorts>(
       loop_,
       actors::Ports{models_.hypervisor(), models_.wake(), models_.commands(), models_.store()},
-      referee_);
+      checker_);
   const auto if_current = [this, start = ++starts_](const auto& use) {
     return [this, start, use](const auto& line) {
       if (start == starts_) use(line);
@@ -70,7 +70,7 @@ void Simulation::start_controller() {
 
 // If Redis has lost the record of a migration, a new controller asks the operator to repair it.
 void Simulation::read(const actors::Change& line) {
-  referee_.read(line);
+  checker_.read(line);
   if (options_.changed) options_.changed(line);
   if (line.reason.code != actors::ReasonCode::broken_by_owner) return;
   const VmId vm = VmId::parse(line.id).value();
@@ -127,7 +127,7 @@ void Simulation::run_until(Instant end) {
     loop_.run_until(*loop_.next());
     if (running_) controller_->end_turn();
     if (old_) old_->controller->end_turn();
-    referee_.check(controller_->reconciler());
+    checker_.check(controller_->reconciler());
     record();
   }
 }

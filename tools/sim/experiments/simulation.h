@@ -1,4 +1,4 @@
-// Runs a scenario in virtual time: the real controller works on simulated hosts, and a referee
+// Runs a scenario in virtual time: the real controller works on simulated hosts, and a checker
 // checks it.
 #pragma once
 
@@ -9,9 +9,9 @@
 #include "actors/controller/controller.h"
 #include "actors/ports/relay.h"
 #include "reactor/virtual_loop.h"
-#include "tools/sim/experiments/ports_of_one_start.h"
+#include "tools/sim/experiments/checked_ports.h"
+#include "tools/sim/experiments/invariant_checker.h"
 #include "tools/sim/experiments/recorder.h"
-#include "tools/sim/experiments/referee.h"
 
 namespace experiments {
 
@@ -22,7 +22,7 @@ struct SimulationOptions {
   /// Keep the journal and the samples of the last hour in models().stream().
   bool journal = true;
   std::function<void(const std::string&)> tail{};  ///< each line of the tail, as JSON
-  Audience* audience = nullptr;                    ///< must outlive the simulation
+  Observer* observer = nullptr;                    ///< must outlive the simulation
   actors::PolicyFactory policies = actors::make_policy;
   std::function<void(const actors::Change&)> changed{};  ///< each line of the tail
 };
@@ -38,12 +38,12 @@ class Simulation final : private actors::ports::HypervisorListener {
   actors::Controller& controller() { return *controller_; }
   const reactor::Scheduler& loop() const { return loop_; }
   sim::Models& models() { return models_; }
-  const Referee& referee() const { return referee_; }
+  const InvariantChecker& checker() const { return checker_; }
 
  private:
   /// A controller that a standby has replaced, and that has not heard of it yet.
   struct OldLeader {
-    std::unique_ptr<PortsOfOneStart> ports;
+    std::unique_ptr<CheckedPorts> ports;
     std::unique_ptr<actors::Controller> controller;
   };
 
@@ -64,9 +64,9 @@ class Simulation final : private actors::ports::HypervisorListener {
   const actors::Settings settings_;
   const SimulationOptions options_;
   sim::Models models_;
-  Referee referee_;
+  InvariantChecker checker_;
   actors::ports::Relay relay_;
-  std::unique_ptr<PortsOfOneStart> ports_;
+  std::unique_ptr<CheckedPorts> ports_;
   std::unique_ptr<actors::Controller> controller_;
   std::optional<OldLeader> old_;
   std::int64_t starts_ = 0;

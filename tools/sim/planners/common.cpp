@@ -62,7 +62,7 @@ double cpu_share(const HostView& host, Mcores more) {
 }
 
 bool lacks_memory(const ClusterView& cluster, const HostView& host) {
-  return host.memory > host.most.memory && cluster.pool().short_of_memory(*host.host);
+  return host.memory > host.max.memory && cluster.pool().short_of_memory(*host.host);
 }
 
 bool is_overloaded(const ClusterView& cluster, const HostView& host, const Limits& limits) {

@@ -8,7 +8,7 @@ namespace planners {
 namespace {
 
 Shares shares_of(const HostView& host, Mcores cpu, actors::Kib memory) {
-  return {ratio(cpu.count, host.capacity.count), ratio(memory.count, host.most.memory.count)};
+  return {ratio(cpu.count, host.capacity.count), ratio(memory.count, host.max.memory.count)};
 }
 
 Bin bin_of(HostView& host, const VmViews& items, const Limits& limits) {
@@ -21,7 +21,7 @@ Bin bin_of(HostView& host, const VmViews& items, const Limits& limits) {
     --fixed_vms;
   }
   const Shares taken = shares_of(host, fixed.cpu, fixed.memory);
-  const double fill = std::min(limits.fill, ratio(host.most.cpu.count, host.capacity.count));
+  const double fill = std::min(limits.fill, ratio(host.max.cpu.count, host.capacity.count));
   return {&host, {fill - taken[0], 1 - taken[1]}, {}, fixed_vms > 0 || !host.may_sleep};
 }
 

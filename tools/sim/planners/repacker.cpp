@@ -7,35 +7,35 @@ namespace planners {
 namespace {
 
 constexpr Limits kRepackLimits{};
-constexpr std::size_t kMostHosts = 12, kMostVms = 24;  // of one search
+constexpr std::size_t kMaxHosts = 12, kMaxVms = 24;  // of one search
 
-void add_busiest(VmViews from, std::size_t most, VmViews& to) {
+void add_busiest(VmViews from, std::size_t max, VmViews& to) {
   std::ranges::stable_sort(from, std::greater{}, [](const VmView* vm) { return vm->cpu.now; });
-  from.resize(std::min(from.size(), most));
+  from.resize(std::min(from.size(), max));
   to.insert(to.end(), from.begin(), from.end());
 }
 
 // Adds the empty hosts that are ready first; of those, the largest.
-void add_empty(ClusterView& cluster, std::size_t most, HostViews& to) {
+void add_empty(ClusterView& cluster, std::size_t max, HostViews& to) {
   HostViews empty;
   for (HostView& host : cluster.hosts())
     if (host.wait && !host.is_in_use() && !is_sending(host)) empty.push_back(&host);
   std::ranges::stable_sort(empty, {}, [](const HostView* host) {
     return std::pair{*host->wait, -host->capacity.count};
   });
-  empty.resize(std::min(empty.size(), most));
+  empty.resize(std::min(empty.size(), max));
   to.insert(to.end(), empty.begin(), empty.end());
 }
 
 // Adds the hosts with the most room. Their VMs may move, too, while the problem is small enough.
 void add_receivers(ClusterView& cluster, HostViews& hosts, VmViews& vms) {
   for (HostView* host : hosts_in_use(cluster)) {
-    if (hosts.size() >= kMostHosts) return;
+    if (hosts.size() >= kMaxHosts) return;
     if (std::ranges::count(hosts, host) > 0 || is_sending(*host) ||
         cpu_share(*host) > kRepackLimits.fill)
       continue;
     hosts.push_back(host);
-    add_busiest(movable_on(cluster, *host), kMostVms - std::min(vms.size(), kMostVms), vms);
+    add_busiest(movable_on(cluster, *host), kMaxVms - std::min(vms.size(), kMaxVms), vms);
   }
 }
 
@@ -46,7 +46,7 @@ bool others_have_room_for(const HostView& host, const HostViews& hosts) {
   for (const HostView* other : hosts) {
     if (other == &host) continue;
     cpu += (kRepackLimits.fill - cpu_share(*other)) * static_cast<double>(other->capacity.count);
-    memory += other->most.memory.count - other->memory.count;
+    memory += other->max.memory.count - other->memory.count;
   }
   const Mcores of_vms{host.cpu.now.count - host.host->load.own().count};
   return cpu >= static_cast<double>(of_vms.count) && memory >= host.memory.count;
@@ -62,7 +62,7 @@ bool carry_out(ClusterView& cluster, std::vector<std::pair<VmView*, HostView*>> 
     const bool is_cycle = next == moves.end();
     if (is_cycle)
       next = std::ranges::find_if(moves, [](auto it) {
-        return it.second->memory + it.first->memory <= it.second->most.memory;
+        return it.second->memory + it.first->memory <= it.second->max.memory;
       });
     if (next == moves.end() || !is_allowed(cluster, *next->first, *next->second)) return false;
     send(cluster, *next->first, *next->second, is_cycle ? Motive::exchange : motive);
@@ -95,7 +95,7 @@ void Repacker::relieve(ClusterView& cluster) {
   while (!overloaded.empty()) {
     HostViews hosts;
     VmViews vms;
-    for (; !overloaded.empty() && hosts.size() < kMostHosts / 4; overloaded.pop_back()) {
+    for (; !overloaded.empty() && hosts.size() < kMaxHosts / 4; overloaded.pop_back()) {
       hosts.push_back(overloaded.back());
       add_busiest(worth_moving(cluster, *hosts.back()), kVmsOfEach, vms);
     }

@@ -25,12 +25,12 @@ double volume(double cpu, double memory) {
 }
 
 double host_volume(const HostView& host) {
-  return volume(cpu_share(host), ratio(host.memory.count, host.most.memory.count));
+  return volume(cpu_share(host), ratio(host.memory.count, host.max.memory.count));
 }
 
 double volume_to_size(const VmView* vm) {
   return volume(ratio(vm->cpu.now.count, vm->vm->vcpus * 1'000),
-                ratio(vm->memory.count, vm->from->most.memory.count)) /
+                ratio(vm->memory.count, vm->from->max.memory.count)) /
          static_cast<double>(std::max<std::int64_t>(vm->memory.count, 1));
 }
 
@@ -92,7 +92,7 @@ class Sandpiper final : public Planner {
     std::ranges::stable_sort(quiet, {}, volume_to_size);
     for (VmView* each : quiet)
       if (!can_take(cluster, vm, other, kLimits) && is_allowed(cluster, *each, hotspot) &&
-          hotspot.memory + each->memory <= hotspot.most.memory)
+          hotspot.memory + each->memory <= hotspot.max.memory)
         send(cluster, *each, hotspot, Motive::exchange);
     if (can_take(cluster, vm, other, kLimits)) send(cluster, vm, other, Motive::overload);
     if (vm.host != &other || hotspot.cpu.now >= load) cluster.undo(before);

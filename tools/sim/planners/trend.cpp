@@ -22,12 +22,12 @@ class Cusum {
   /// True if the load is above its old level for good.
   bool has_risen(double load) {
     constexpr double kWeight = 0.2, kSlowWeight = 0.02, kHalfRise = 0.05, kDeviations = 5;
-    constexpr double kLeastDeviation = 0.05;
+    constexpr double kMinDeviation = 0.05;
     variance_ = std::lerp(variance_, std::pow(load - average_, 2), kSlowWeight);
     average_ = std::lerp(average_, load, kWeight);
     sum_ = std::max(sum_ + average_ - level_ - kHalfRise, 0.0);
     if (average_ < level_) level_ = std::lerp(level_, average_, kSlowWeight);
-    return sum_ > kDeviations * std::max(std::sqrt(variance_), kLeastDeviation);
+    return sum_ > kDeviations * std::max(std::sqrt(variance_), kMinDeviation);
   }
   void accept(double load) {
     level_ = average_ = load;

@@ -24,10 +24,10 @@ using Day = std::valarray<double>;
 
 // None: the VM's history is shorter than a day.
 std::optional<Day> profile_of(const VmView& vm) {
-  constexpr std::size_t kMostDays = 7;
+  constexpr std::size_t kMaxDays = 7;
   Day sum(kHalfHours);
   std::size_t days = 0;
-  for (; days < kMostDays && vm.history && vm.history->half_hour((days + 1) * kHalfHours - 1);
+  for (; days < kMaxDays && vm.history && vm.history->half_hour((days + 1) * kHalfHours - 1);
        ++days)
     for (std::size_t i = 0; i < kHalfHours; ++i)
       sum[i] += static_cast<double>(vm.history->half_hour((days + 1) * kHalfHours - 1 - i)->count);

@@ -72,11 +72,11 @@ function drawHeadline() {
     if (!isBaseline(mode) && mode.all.saved_pct) put('headline', sentence(mode));
 }
 
-const kMostRows = 1000;
+const kMaxRows = 1000;
 
 function drawRuns() {
   const rows = data.modes.flatMap((mode) => mode.runs.map((run) => ({ mode, run })));
-  const body = rows.slice(0, kMostRows).map(({ mode, run }) => element('tr', {},
+  const body = rows.slice(0, kMaxRows).map(({ mode, run }) => element('tr', {},
     element('td', {}, mode.name), element('td', {}, String(run.seed)),
     ...figureColumns.map((column) => element('td', {},
       run[column.name] === null ? '\u2013' : show(column, run[column.name])))));

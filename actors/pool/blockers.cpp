@@ -1,4 +1,4 @@
-#include "actors/pool/doubt.h"
+#include "actors/pool/blockers.h"
 
 #include <algorithm>
 

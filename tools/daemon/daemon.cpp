@@ -1,4 +1,4 @@
-#include "tools/daemon/node.h"
+#include "tools/daemon/daemon.h"
 
 #include <sys/stat.h>
 
@@ -31,13 +31,13 @@ drivers::local::LineServer::Options command_options(const drivers::DriverSetting
   return {.path = settings.tail_socket() + drivers::kCommandSocketEnd,
           .group = settings.tail.operators,
           .history_bytes = 0,
-          .longest_request = 1UL << 20};  // it may contain the definition of a VM
+          .max_request_bytes = 1UL << 20};  // it may contain the definition of a VM
 }
 
 }  // namespace
 
-Node::Node(reactor::Loop& loop, drivers::config::Loaded config, const std::string& config_file,
-           NodeParts parts)
+Daemon::Daemon(reactor::Loop& loop, drivers::config::Loaded config, const std::string& config_file,
+               DaemonParts parts)
     : loop_(loop),
       config_(std::move(config)),
       parts_(std::move(parts)),
@@ -58,7 +58,7 @@ Node::Node(reactor::Loop& loop, drivers::config::Loaded config, const std::strin
     });
 }
 
-std::string Node::web_address() const {
+std::string Daemon::web_address() const {
   using drivers::redis::HostPort;
   const std::string& listen = config_.drivers.web_listen;
   const auto web = drivers::redis::parse_url(listen),
@@ -71,7 +71,7 @@ std::string Node::web_address() const {
 
 // If the sockets are in the state folder, the groups in `socket` need the right to enter it. All
 // other files there are private.
-reactor::Result<reactor::Unit> Node::open() {
+reactor::Result<reactor::Unit> Daemon::open() {
   if (std::exchange(open_, true)) return reactor::Unit{};
   const drivers::SocketSettings& tail = config_.drivers.tail;
   const bool shared = tail.socket.empty() && !(tail.group.empty() && tail.operators.empty());
@@ -87,7 +87,7 @@ reactor::Result<reactor::Unit> Node::open() {
   return opened;
 }
 
-void Node::report(const std::vector<drivers::redis::Damage>& damage) {
+void Daemon::report(const std::vector<drivers::redis::Damage>& damage) {
   for (const auto& [text, grave] : damage) {
     const actors::Reason why{.code = actors::ReasonCode::file_damaged, .detail = text};
     say("running", "running", why);
@@ -95,12 +95,12 @@ void Node::report(const std::vector<drivers::redis::Damage>& damage) {
   }
 }
 
-void Node::publish(const std::string& line) {
+void Daemon::publish(const std::string& line) {
   tail_.publish(line);
   commands_.publish(line);
 }
 
-void Node::say(const std::string& from, const std::string& to, const actors::Reason& why) {
+void Daemon::say(const std::string& from, const std::string& to, const actors::Reason& why) {
   const std::string& pool = config_.settings.pool;
   actors::JournalEntry entry;
   entry.t = loop_.now();
@@ -109,7 +109,7 @@ void Node::say(const std::string& from, const std::string& to, const actors::Rea
   drivers::log::info("pool {}: {}: {}", pool, to, to_text(why));
 }
 
-reactor::Result<reactor::Unit> Node::admit_hosts(drivers::redis::Missing missing) {
+reactor::Result<reactor::Unit> Daemon::admit_hosts(drivers::redis::Missing missing) {
   using namespace drivers::redis;
   if (parts_.own_redis != nullptr)
     parts_.own_redis->limit_memory(
@@ -124,7 +124,7 @@ reactor::Result<reactor::Unit> Node::admit_hosts(drivers::redis::Missing missing
 // A failover takes seconds. After a minute, probably no controller can act, and nobody else would
 // wake a host. A host that was just going down needs the second round. Our own Redis is exempt,
 // because we start it again ourselves.
-void Node::wake_all_if_redis_is_gone(actors::ports::HostWake& wake) {
+void Daemon::wake_all_if_redis_is_gone(actors::ports::HostWake& wake) {
   constexpr std::array<reactor::Duration, 2> kRounds{1min, 3min};
   const reactor::Duration outage = loop_.now() - peers_.confirmed_at();
   if (peers_.fault().empty()) wakes_ = 0;
@@ -132,7 +132,7 @@ void Node::wake_all_if_redis_is_gone(actors::ports::HostWake& wake) {
   if (wakes_ < kRounds.size() && outage >= kRounds.at(wakes_)) wake_all(wake, outage);
 }
 
-void Node::wake_all(actors::ports::HostWake& wake, reactor::Duration outage) {
+void Daemon::wake_all(actors::ports::HostWake& wake, reactor::Duration outage) {
   ++wakes_;
   std::int64_t hosts = 0;
   for (const actors::HostConfig& host : config_.settings.hosts) {

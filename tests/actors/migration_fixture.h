@@ -28,7 +28,7 @@ inline MigrationPlan plan() {
 }
 
 /// A migration and the time it lives in.
-struct Life {
+struct MigrationFixture {
   Migration migration{plan()};
   MigrationSettings settings{};
   Instant now{1h};
@@ -62,29 +62,29 @@ struct Life {
   Phase phase() const { return migration.phase(); }
 };
 
-inline Life copying_one() {
-  Life life;
+inline MigrationFixture copying_one() {
+  MigrationFixture life;
   life.on(Begin{});
   life.on(DefinitionSaved{});
   REQUIRE(life.phase() == copying);
   return life;
 }
 
-inline Life switched_one() {
-  Life life = copying_one();
+inline MigrationFixture switched_one() {
+  MigrationFixture life = copying_one();
   life.after(100ms, EventReceived{kSource, DomainEvent::suspended_postcopy});
   REQUIRE(life.phase() == switched);
   return life;
 }
 
-inline Life resumed_one() {
-  Life life = switched_one();
+inline MigrationFixture resumed_one() {
+  MigrationFixture life = switched_one();
   life.after(300ms, EventReceived{kTarget, DomainEvent::resumed_postcopy});
   REQUIRE(life.phase() == resumed);
   return life;
 }
 
-inline Life stranded_one(Life life) {
+inline MigrationFixture stranded_one(MigrationFixture life) {
   life.on(CallEnded{kBroken});
   life.after(60s, Tick{});
   REQUIRE(life.phase() == stranded);
@@ -92,21 +92,21 @@ inline Life stranded_one(Life life) {
 }
 
 /// Two pairs of looks, because one pair may mix two moments.
-inline void poll_twice(Life& life, DomainState source, DomainState target) {
+inline void poll_twice(MigrationFixture& life, DomainState source, DomainState target) {
   for (int i = 0; i < 2; ++i) {
     life.after(life.settings.poll_interval, Tick{});
     life.look(source, target);
   }
 }
 
-inline Life to_be_restarted(Life life) {
+inline MigrationFixture to_be_restarted(MigrationFixture life) {
   life.settings.on_lost = OnLost::restart;
   return life;
 }
 
 /// A lost migration with remains on its source. nemuri checks that it has the VM's definition.
-inline Life unchecked_one() {
-  Life life = to_be_restarted(resumed_one());
+inline MigrationFixture unchecked_one() {
+  MigrationFixture life = to_be_restarted(resumed_one());
   life.on(CallEnded{kBroken});
   poll_twice(life, DomainState::paused_postcopy_failed, DomainState::absent);
   REQUIRE(life.phase() == restarting);
@@ -114,8 +114,8 @@ inline Life unchecked_one() {
 }
 
 /// The same, and nemuri is about to destroy the remains.
-inline Life cleared_one() {
-  Life life = unchecked_one();
+inline MigrationFixture cleared_one() {
+  MigrationFixture life = unchecked_one();
   life.on(DefinitionSaved{});
   return life;
 }

@@ -1,6 +1,6 @@
 // The results of a run for people: each simulated second, each migration, and the sums.
 //
-// An Audience gets the data during the run and decides what to keep. So a run without an audience
+// An Observer gets the data during the run and decides what to keep. So a run without an observer
 // keeps nothing. Hosts, VMs and switches are identified by their index in the scenario's lists.
 #pragma once
 
@@ -44,9 +44,9 @@ struct Second {
   sim::Sla sla;                        ///< of all hosts, since the beginning
 };
 
-class Audience {
+class Observer {
  public:
-  virtual ~Audience() = default;
+  virtual ~Observer() = default;
   virtual void second_over(const Second& second) = 0;
   virtual void migration_over(const sim::MigrationRecord& migration) = 0;
 };

@@ -1,7 +1,7 @@
-// The books of a running pool, against the energy that the simulated hosts really used.
+// The accounts of a running pool, against the energy that the simulated hosts really used.
 #include <doctest/doctest.h>
 
-#include "actors/energy/books.h"
+#include "actors/energy/accounts.h"
 #include "tools/daemon/power_fit.h"
 #include "tools/sim/experiments/experiment.h"
 #include "tools/sim/experiments/simulation.h"
@@ -10,7 +10,7 @@ using namespace drivers::sim;
 namespace {
 
 using actors::Duration;
-using actors::EnergyBooks;
+using actors::EnergyAccounts;
 using actors::ports::Joules;
 using experiments::Simulation;
 using reactor::Instant;
@@ -38,16 +38,16 @@ vms:
 
 struct Day {
   explicit Day(bool metered) {
-    if (metered) run.models().meter().watch(books);
+    if (metered) run.models().meter().watch(accounts);
     for (Duration at{1'000}; at <= Duration{300'000}; at += Duration{1'000}) {
       run.run_until(Instant{at});
-      books.book(Instant{at}, run.reconciler().pool());
+      accounts.book(Instant{at}, run.reconciler().pool());
       if (at == Duration{150'000}) sum();
     }
     sum();
   }
   void sum() {
-    for (const auto& minute : books.close(Duration{0}))
+    for (const auto& minute : accounts.close(Duration{0}))
       joules += minute.joules;
   }
   std::int64_t really_used() {
@@ -58,7 +58,7 @@ struct Day {
   }
 
   Simulation run{std::get<Scenario>(read_scenario(kDay))};
-  EnergyBooks books{actors::ports::PowerModel{}};
+  EnergyAccounts accounts{actors::ports::PowerModel{}};
   Joules joules;
 };
 
@@ -66,7 +66,7 @@ bool within(std::int64_t value, std::int64_t of, std::int64_t percent) {
   return std::abs(value - of) * 100 <= of * percent;
 }
 
-TEST_CASE("energy books: by meter: within 2 % of what the hosts used, and two of them slept") {
+TEST_CASE("energy accounts: by meter: within 2 % of what the hosts used, and two of them slept") {
   Day day{true};
   CHECK(within(day.joules.total(), day.really_used(), 2));
   CHECK(day.joules.metered_ms >= day.joules.covered_ms * 95 / 100);
@@ -86,17 +86,17 @@ vms:
   - {name: a, on: h0, memory: 1GiB, load: [{at: 0s, cpu: 40%}]}
 )";
 
-TEST_CASE("energy books: the estimate knows hosts that are off or boot") {
+TEST_CASE("energy accounts: the estimate knows hosts that are off or boot") {
   Simulation run{std::get<Scenario>(read_scenario(kServers))};
-  EnergyBooks books{actors::ports::PowerModel{}};
+  EnergyAccounts accounts{actors::ports::PowerModel{}};
   for (Duration at{1'000}; at <= Duration{1'800'000}; at += Duration{1'000}) {
     run.run_until(Instant{at});
-    books.book(Instant{at}, run.reconciler().pool());
+    accounts.book(Instant{at}, run.reconciler().pool());
     const auto state = run.reconciler().pool().hosts.at({"h1"}).actor.state();
-    if (state == actors::HostState::asleep) CHECK(books.power_of({"h1"}) == 10'000);
-    if (state == actors::HostState::waking) CHECK(books.power_of({"h1"}) == 68'900);
+    if (state == actors::HostState::asleep) CHECK(accounts.power_of({"h1"}) == 10'000);
+    if (state == actors::HostState::waking) CHECK(accounts.power_of({"h1"}) == 68'900);
   }
-  CHECK(books.sum().used[static_cast<std::size_t>(actors::Cause::transition)] > 3 * 30 * 53);
+  CHECK(accounts.sum().used[static_cast<std::size_t>(actors::Cause::transition)] > 3 * 30 * 53);
 }
 
 TEST_CASE("summary: it counts wakes, useless wakes and cycles") {
@@ -107,54 +107,54 @@ TEST_CASE("summary: it counts wakes, useless wakes and cycles") {
   CHECK(run.summary.max_cycles_per_day == 3);
 }
 
-TEST_CASE("energy books: estimated: within 5 %, and nothing counts as measured") {
+TEST_CASE("energy accounts: estimated: within 5 %, and nothing counts as measured") {
   Day day{false};
   CHECK(within(day.joules.total(), day.really_used(), 5));
   CHECK(day.joules.metered_ms == 0);
 }
 
-TEST_CASE("energy books: by VM: together what the hosts spent on VMs, the busiest most") {
+TEST_CASE("energy accounts: by VM: together what the hosts spent on VMs, the busiest most") {
   Day day{true};
   std::map<std::string, std::int64_t> vms;
-  for (const auto& hour : day.books.close_vms(Duration{0}, day.run.reconciler().pool()))
+  for (const auto& hour : day.accounts.close_vms(Duration{0}, day.run.reconciler().pool()))
     vms[hour.name] = hour.joules.total();
   REQUIRE(vms.size() == 3);
   const std::int64_t all = day.joules.used[static_cast<std::size_t>(actors::Cause::vms)];
   CHECK(std::abs(vms["a"] + vms["b"] + vms["c"] - all) <= 6);  // each sum is rounded down
   CHECK(vms["a"] > vms["b"]);
   CHECK(vms["b"] > vms["c"]);
-  CHECK(day.books.close_vms(Duration{0}, day.run.reconciler().pool()).empty());
+  CHECK(day.accounts.close_vms(Duration{0}, day.run.reconciler().pool()).empty());
 }
 
-TEST_CASE("energy books: nothing is booked for a time in which nobody looked") {
+TEST_CASE("energy accounts: nothing is booked for a time in which nobody looked") {
   Simulation run{std::get<Scenario>(read_scenario(kDay))};
-  EnergyBooks books{actors::ports::PowerModel{}};
+  EnergyAccounts accounts{actors::ports::PowerModel{}};
   for (const std::int64_t second : {10, 11, 100, 101}) {
     run.run_until(Instant{Duration{second * 1'000}});
-    books.book(Instant{Duration{second * 1'000}}, run.reconciler().pool());
+    accounts.book(Instant{Duration{second * 1'000}}, run.reconciler().pool());
   }
-  for (const auto& minute : books.close(Duration{0}))
+  for (const auto& minute : accounts.close(Duration{0}))
     CHECK(minute.joules.covered_ms == 2'000);
 }
 
-TEST_CASE("energy books: the time that VMs wait for CPU is summed up") {
+TEST_CASE("energy accounts: the time that VMs wait for CPU is summed up") {
   Simulation run{std::get<Scenario>(read_scenario(R"(
 length: 60s
 link: {bandwidth_mb_s: 100}
 hosts: [{name: h, cores: 1, memory: 16GiB}]
 vms: [{name: "vm{n}", count: 2, on: h, memory: 1GiB, load: [{at: 0s, cpu: 100%}]}]
 )"))};
-  EnergyBooks books{actors::ports::PowerModel{}};
+  EnergyAccounts accounts{actors::ports::PowerModel{}};
   for (Duration at{40'000}; at <= Duration{50'000}; at += Duration{1'000}) {
     run.run_until(Instant{at});
-    books.book(Instant{at}, run.reconciler().pool());
+    accounts.book(Instant{at}, run.reconciler().pool());
   }
-  CHECK(within(books.sum().waited_ms, 10'000, 2));  // each VM waits half of the time
+  CHECK(within(accounts.sum().waited_ms, 10'000, 2));  // each VM waits half of the time
 }
 
-TEST_CASE("energy books: random gaps and impossible readings never count as measured") {
+TEST_CASE("energy accounts: random gaps and impossible readings never count as measured") {
   Simulation run{std::get<Scenario>(read_scenario(kSteps))};
-  EnergyBooks books{actors::ports::PowerModel{}};
+  EnergyAccounts accounts{actors::ports::PowerModel{}};
   reactor::Random dice{7};
   std::int64_t good_until = 0, measured = 0;
   for (std::int64_t second = 10; second <= 1'800; ++second) {
@@ -164,55 +164,55 @@ TEST_CASE("energy books: random gaps and impossible readings never count as meas
       const std::int64_t bad =
           std::array{-1L, 0L, 200'000'000L}[static_cast<std::size_t>(second % 3)];
       const bool good = dice.chance(700);
-      books.read({{"h0"}, now, {good ? 60'000 : bad}});
+      accounts.read({{"h0"}, now, {good ? 60'000 : bad}});
       good_until = good ? second + 5 : 0;
     }
-    books.book(now, run.reconciler().pool());
-    REQUIRE(books.is_metered({"h0"}) == (second <= good_until));
+    accounts.book(now, run.reconciler().pool());
+    REQUIRE(accounts.is_metered({"h0"}) == (second <= good_until));
     measured += second <= good_until ? 1'000 : 0;
   }
-  CHECK(books.sum().metered_ms == measured);
+  CHECK(accounts.sum().metered_ms == measured);
 }
 
-TEST_CASE("energy books: a switch saves nothing, and a sleeping host saves by its own model") {
+TEST_CASE("energy accounts: a switch saves nothing, and a sleeping host saves by its own model") {
   Simulation run{std::get<Scenario>(read_scenario(kSteps))};
-  EnergyBooks books{actors::ports::PowerModel{}};
-  books.calibrate({"h1"}, {{300'000, 400'000}, 10'000, 300'000});
+  EnergyAccounts accounts{actors::ports::PowerModel{}};
+  accounts.calibrate({"h1"}, {{300'000, 400'000}, 10'000, 300'000});
   for (std::int64_t second = 200; second <= 210; ++second) {
     const Instant now{Duration{second * 1'000}};
     run.run_until(now);
-    books.read({{"lan"}, now, {20'000}, {.source = "http", .of_switch = true}});
-    books.book(now, run.reconciler().pool());
+    accounts.read({{"lan"}, now, {20'000}, {.source = "http", .of_switch = true}});
+    accounts.book(now, run.reconciler().pool());
   }
-  CHECK(books.sum().used[static_cast<std::size_t>(actors::Cause::network)] == 200);
-  CHECK(books.power().all_awake - books.power().now == 290'000);
+  CHECK(accounts.sum().used[static_cast<std::size_t>(actors::Cause::network)] == 200);
+  CHECK(accounts.power().all_awake - accounts.power().now == 290'000);
 }
 
-TEST_CASE("energy books: with a model that is far off, the meter still shows what sleep saves") {
+TEST_CASE("energy accounts: with a model that is far off, the meter still shows what sleep saves") {
   Simulation run{std::get<Scenario>(read_scenario(kDay))};
   const actors::ports::PowerModel guess{{400'000, 1'000'000}, 5'000, 400'000};
-  EnergyBooks books{guess};
-  run.models().meter().watch(books);
+  EnergyAccounts accounts{guess};
+  run.models().meter().watch(accounts);
   for (Instant now{Duration{1'000}}; now <= Instant{Duration{300'000}}; now += Duration{1'000}) {
     run.run_until(now);
-    books.book(now, run.reconciler().pool());
+    accounts.book(now, run.reconciler().pool());
   }
-  CHECK(within(books.power().all_awake - books.power().now, 2 * (53'000 - 7'000), 15));
-  CHECK(within(books.power().ideal, books.power().now, 8));  // one host is the least
+  CHECK(within(accounts.power().all_awake - accounts.power().now, 2 * (53'000 - 7'000), 15));
+  CHECK(within(accounts.power().ideal, accounts.power().now, 8));  // one host is the least
 }
 
 // Table II of the paper is the power of the simulated hosts: 53 W idle, 100 W busy, 7 W asleep.
 TEST_CASE("power fit: finds the power of a host again from what its meter said") {
   Simulation run{std::get<Scenario>(read_scenario(kSteps))};
-  EnergyBooks books{actors::ports::PowerModel{}};
-  run.models().meter().watch(books);
+  EnergyAccounts accounts{actors::ports::PowerModel{}};
+  run.models().meter().watch(accounts);
   std::map<std::string, tools::daemon::PowerFit> fits;
   for (std::int64_t second = 1; second <= 1'800; ++second) {
     const Instant now{Duration{second * 1'000}};
     run.run_until(now);
-    books.book(now, run.reconciler().pool());
+    accounts.book(now, run.reconciler().pool());
     if (second % 60 == 0)
-      for (const auto& minute : books.close(now.time_since_epoch()))
+      for (const auto& minute : accounts.close(now.time_since_epoch()))
         fits[minute.name].add(minute.joules);
   }
   Joules old;  // of a version that did not count the CPU use

@@ -3,13 +3,13 @@
 
 #include <deque>
 
-#include "tools/sim/experiments/books.h"
+#include "tools/sim/experiments/observer.h"
 
 namespace experiments {
 
 namespace sim = drivers::sim;
 
-class Bookkeeper final : public Audience {
+class RunTotals final : public Observer {
  public:
   void second_over(const Second& second) override;
   void migration_over(const sim::MigrationRecord& migration) override;
@@ -31,7 +31,7 @@ class Bookkeeper final : public Audience {
 
   std::vector<actors::Account> hosts_, switches_;  ///< in the order of the scenario
   std::vector<Cycles> cycles_;
-  std::int64_t wakes_ = 0, useless_wakes_ = 0, most_cycles_ = 0;
+  std::int64_t wakes_ = 0, useless_wakes_ = 0, max_cycles_ = 0;
   std::int64_t seconds_ = 0, hosts_on_ = 0, lost_ns_ = 0, completed_ = 0;
   std::vector<reactor::Duration> downtimes_;
   sim::Sla sla_;                ///< the sums up to the latest second

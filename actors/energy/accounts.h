@@ -16,15 +16,15 @@
 
 namespace actors {
 
-class EnergyBooks final : public ports::MeterListener {
+class EnergyAccounts final : public ports::MeterListener {
  public:
-  explicit EnergyBooks(ports::PowerModel model) : model_(std::move(model)) {}
+  explicit EnergyAccounts(ports::PowerModel model) : model_(std::move(model)) {}
 
   /// Sets the default power model. Also forgets all meters, until they report again.
   void configure(ports::PowerModel model);
   /// This host has a model of its own from now on.
   void calibrate(const HostId& host, ports::PowerModel model) {
-    books_[host.text].model = std::move(model);
+    accounts_[host.text].model = std::move(model);
   }
   void read(const ports::MeterReading& reading) override;
 
@@ -59,8 +59,8 @@ class EnergyBooks final : public ports::MeterListener {
   std::vector<ports::EnergyEntry> close_vms(Duration at, const Pool& pool);
 
  private:
-  struct Book {
-    Book();
+  struct HostAccount {
+    HostAccount();
 
     Account used, all_awake, ideal;
     Duration metered{}, busy{}, waited{};
@@ -82,26 +82,26 @@ class EnergyBooks final : public ports::MeterListener {
 
   void book(reactor::Instant now, const Second& second);
   void book_switch(reactor::Instant now, const std::string& name);
-  void enter(reactor::Instant now, Book& book, const Power& power, const Doing& doing);
+  void enter(reactor::Instant now, HostAccount& account, const Power& power, const Doing& doing);
   /// The meter's milliwatts, if they are plausible. `runs`: the target is on, so 0 W is wrong.
   std::optional<std::int64_t> measured(reactor::Instant now, const std::string& target, bool runs);
-  const ports::PowerModel& model(const Book& book) const {
-    return book.model ? *book.model : model_;
+  const ports::PowerModel& model(const HostAccount& account) const {
+    return account.model ? *account.model : model_;
   }
   /// What the load adds to the idle power.
-  std::int64_t extra(const Book& book, std::int64_t used, std::int64_t capacity) const;
-  std::optional<std::int64_t> estimate(const Book& book, const Second& second) const;
-  void learn(reactor::Instant now, Book& book, const Second& second) const;
-  std::int64_t idle(const Book& book) const {
-    return book.idle.value_or(model(book).awake.front());
+  std::int64_t extra(const HostAccount& account, std::int64_t used, std::int64_t capacity) const;
+  std::optional<std::int64_t> estimate(const HostAccount& account, const Second& second) const;
+  void learn(reactor::Instant now, HostAccount& account, const Second& second) const;
+  std::int64_t idle(const HostAccount& account) const {
+    return account.idle.value_or(model(account).awake.front());
   }
-  std::int64_t asleep(const Book& book, const Host& host) const {
-    return host.actor.profile().powers_off() ? model(book).off : model(book).asleep;
+  std::int64_t asleep(const HostAccount& account, const Host& host) const {
+    return host.actor.profile().powers_off() ? model(account).off : model(account).asleep;
   }
-  Doing doing(const Book& book, const Second& second);
+  Doing doing(const HostAccount& account, const Second& second);
 
   ports::PowerModel model_;
-  std::map<std::string, Book> books_;
+  std::map<std::string, HostAccount> accounts_;
   std::map<std::string, Gauge> meters_;
   Power power_;
   std::vector<VmShare> shares_;

@@ -9,9 +9,9 @@
 #include "drivers/config/config.h"
 #include "drivers/redis/redis_store.h"
 #include "reactor/loop.h"
+#include "tools/daemon/daemon.h"
 #include "tools/daemon/enrolment.h"
 #include "tools/daemon/live_page.h"
-#include "tools/daemon/node.h"
 #include "tools/daemon/pool_hosts.h"
 #include "tools/daemon/recover/service.h"
 #include "tools/daemon/requests.h"
@@ -19,14 +19,14 @@
 
 namespace tools::daemon {
 
-class Running final : public NodeRole {
+class Leader final : public DaemonRole {
  public:
   /// Events of `hosts` arrive through `relay`.
-  Running(reactor::Loop& loop, RunOptions options, Node& node, PoolHosts& hosts,
-          actors::ports::Relay& relay);
-  ~Running() override;
-  Running(const Running&) = delete;
-  Running& operator=(const Running&) = delete;
+  Leader(reactor::Loop& loop, RunOptions options, Daemon& daemon, PoolHosts& hosts,
+         actors::ports::Relay& relay);
+  ~Leader() override;
+  Leader(const Leader&) = delete;
+  Leader& operator=(const Leader&) = delete;
 
   /// Opens the live page and both sockets. Errors: refused (a socket cannot be opened).
   reactor::Result<reactor::Unit> open();
@@ -51,8 +51,8 @@ class Running final : public NodeRole {
 
   reactor::Loop& loop_;
   RunOptions options_;
-  Node& node_;
-  drivers::config::Loaded& config_;  ///< the node's
+  Daemon& daemon_;
+  drivers::config::Loaded& config_;  ///< the daemon's
   PoolHosts& hosts_;
   actors::ports::Relay& relay_;
   drivers::redis::RedisStore stream_;

@@ -1,4 +1,4 @@
-// The ports for one start of the controller. A referee checks its requests. After this object is
+// The ports for one start of the controller. A checker checks its requests. After this object is
 // destroyed, the controller gets no more answers, as if its process was killed.
 #pragma once
 
@@ -6,17 +6,17 @@
 #include <utility>
 
 #include "actors/controller/controller.h"
-#include "tools/sim/experiments/referee.h"
+#include "tools/sim/experiments/invariant_checker.h"
 
 namespace experiments {
 
-class PortsOfOneStart : public actors::ports::Hypervisor,
-                        public actors::ports::HostWake,
-                        public actors::ports::AgentCommands,
-                        public actors::ports::Store {
+class CheckedPorts : public actors::ports::Hypervisor,
+                     public actors::ports::HostWake,
+                     public actors::ports::AgentCommands,
+                     public actors::ports::Store {
  public:
-  PortsOfOneStart(reactor::Scheduler& loop, actors::Ports to, Referee& referee)
-      : loop_(loop), to_(to), referee_(referee) {}
+  CheckedPorts(reactor::Scheduler& loop, actors::Ports to, InvariantChecker& checker)
+      : loop_(loop), to_(to), checker_(checker) {}
 
   /// Another controller has taken over. This one still reaches the hosts, but not Redis. The model
   /// of libvirt has a single client, so it shares the connections of the new controller.
@@ -54,7 +54,7 @@ class PortsOfOneStart : public actors::ports::Hypervisor,
   }
   void migrate(const actors::ports::MigrateCall& call,
                actors::ports::Done<reactor::Unit> done) override {
-    referee_.check_migrate(call);
+    checker_.check_migrate(call);
     to_.hypervisor.migrate(call, guard(std::move(done)));
   }
   void resume_postcopy(const actors::ports::MigrateCall& call,
@@ -62,7 +62,7 @@ class PortsOfOneStart : public actors::ports::Hypervisor,
     to_.hypervisor.resume_postcopy(call, guard(std::move(done)));
   }
   void act(const actors::ports::ActCall& call, actors::ports::Done<reactor::Unit> done) override {
-    referee_.check_act(call.host, call.vm, call.act);
+    checker_.check_act(call.host, call.vm, call.act);
     to_.hypervisor.act(call, guard(std::move(done)));
   }
   void start(const actors::HostId& host, const std::string& xml,
@@ -79,7 +79,7 @@ class PortsOfOneStart : public actors::ports::Hypervisor,
   void give(const actors::HostId& host, const actors::ports::AgentCommand& command,
             actors::ports::Done<actors::CommandId> done) override {
     if (isolated_) return refuse(std::move(done));
-    referee_.check_agent_command(host, command);
+    checker_.check_agent_command(host, command);
     to_.commands.give(host, command, guard(std::move(done)));
   }
   void append(const actors::ports::JournalFields& entry,
@@ -121,7 +121,7 @@ class PortsOfOneStart : public actors::ports::Hypervisor,
   reactor::Scheduler& loop_;
   bool isolated_ = false;
   actors::Ports to_;
-  Referee& referee_;
+  InvariantChecker& checker_;
   std::shared_ptr<char> alive_ = std::make_shared<char>();
 };
 

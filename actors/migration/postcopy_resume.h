@@ -14,7 +14,7 @@
 
 namespace actors {
 
-enum class RecoveryStep {
+enum class ResumeStep {
   wait,
   pause_source,    ///< pause the postcopy, so that both hosts report the failure
   pause_and_end,   ///< pause_source and end_incoming together
@@ -34,10 +34,10 @@ struct BothEnds {
   bool target_unsure = false;  ///< libvirt on the target may not report a failure
 };
 
-class Recovery {
+class PostcopyResume {
  public:
   /// The longest pause between attempts, as a multiple of `resume_wait`.
-  static constexpr std::int64_t kLongestWaits = 16;
+  static constexpr std::int64_t kMaxWaits = 16;
 
   /// How long the close command is valid. It expires before the next step, so that it
   /// can never close the new connection of a resume.
@@ -47,10 +47,9 @@ class Recovery {
 
   /// Call this when both hosts have answered a poll. Returns the next step. A step that becomes
   /// due between two polls waits for the next one.
-  RecoveryStep polled(reactor::Instant now, const MigrationSettings& settings,
-                      const BothEnds& ends);
+  ResumeStep polled(reactor::Instant now, const MigrationSettings& settings, const BothEnds& ends);
   /// Call this on each tick. Returns `wait`, or a step that reports a wait that takes too long.
-  RecoveryStep waited(reactor::Instant now, const MigrationSettings& settings);
+  ResumeStep waited(reactor::Instant now, const MigrationSettings& settings);
   /// Resuming failed. `begun`: the call reached libvirt, so this attempt counts.
   void failed(reactor::Instant now, const MigrationSettings& settings, bool begun);
   /// Remembers the id of the command to close the connection.
@@ -104,20 +103,20 @@ class Recovery {
   };
 
   void note_half_open(reactor::Instant now, const BothEnds& ends);
-  RecoveryStep step(reactor::Instant now, const MigrationSettings& settings, const BothEnds& ends);
-  RecoveryStep not_broken(reactor::Instant now, const MigrationSettings& settings,
-                          const BothEnds& ends);
-  RecoveryStep end(RecoveryStep how);
+  ResumeStep step(reactor::Instant now, const MigrationSettings& settings, const BothEnds& ends);
+  ResumeStep not_broken(reactor::Instant now, const MigrationSettings& settings,
+                        const BothEnds& ends);
+  ResumeStep end(ResumeStep how);
   void note_command(reactor::Instant now, const MigrationSettings& settings);
-  RecoveryStep resume(reactor::Instant now);
-  RecoveryStep resuming(reactor::Instant now, const MigrationSettings& settings);
-  RecoveryStep end_old(reactor::Instant now, const MigrationSettings& settings);
+  ResumeStep resume(reactor::Instant now);
+  ResumeStep resuming(reactor::Instant now, const MigrationSettings& settings);
+  ResumeStep end_old(reactor::Instant now, const MigrationSettings& settings);
   bool may_hide_failure(reactor::Instant now, const MigrationSettings& settings,
                         const BothEnds& ends) const;
   bool command_failed(reactor::Instant now, const MigrationSettings& settings) const;
-  RecoveryStep make_both_fail(reactor::Instant now, const MigrationSettings& settings);
-  RecoveryStep end_half_open(reactor::Instant now, const MigrationSettings& settings,
-                             Duration waits, RecoveryStep how);
+  ResumeStep make_both_fail(reactor::Instant now, const MigrationSettings& settings);
+  ResumeStep end_half_open(reactor::Instant now, const MigrationSettings& settings, Duration waits,
+                           ResumeStep how);
 
   std::int64_t tries_ = 0;
   bool gave_up_ = false;

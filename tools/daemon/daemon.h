@@ -15,7 +15,7 @@
 namespace tools::daemon {
 
 /// What the caller starts first, because it can fail.
-struct NodeParts {
+struct DaemonParts {
   const drivers::redis::Holder& holder;
   drivers::redis::Server* own_redis;  ///< null: Redis is external
   drivers::redis::Endpoint redis;
@@ -24,9 +24,9 @@ struct NodeParts {
 };
 
 /// A standby or a leader, as the sockets see it.
-class NodeRole {
+class DaemonRole {
  public:
-  virtual ~NodeRole() = default;
+  virtual ~DaemonRole() = default;
   /// Takes and returns a line of JSON. `may_act`: the client may change something.
   virtual std::string answer(const std::string& request, bool may_act) = 0;
   /// Calls `send` with the answer, as soon as the command can no longer be forgotten.
@@ -35,13 +35,13 @@ class NodeRole {
   virtual void wind_down() = 0;  ///< SIGTERM or SIGINT
 };
 
-class Node {
+class Daemon {
  public:
-  Node(reactor::Loop& loop, drivers::config::Loaded config, const std::string& config_file,
-       NodeParts parts);
+  Daemon(reactor::Loop& loop, drivers::config::Loaded config, const std::string& config_file,
+         DaemonParts parts);
 
   drivers::config::Loaded& config() { return config_; }
-  const NodeParts& parts() const { return parts_; }
+  const DaemonParts& parts() const { return parts_; }
   Peers& peers() { return peers_; }
   drivers::local::ExecAlert& alert_command() { return alert_; }
 
@@ -49,7 +49,7 @@ class Node {
   std::string web_address() const;
 
   /// Null: requests and signals are ignored.
-  void set_role(NodeRole* role) { role_ = role; }
+  void set_role(DaemonRole* role) { role_ = role; }
   /// Opens both sockets, unless they are open. Errors: refused.
   reactor::Result<reactor::Unit> open();
   /// Sends a line to the readers of the tail.
@@ -67,10 +67,10 @@ class Node {
 
   reactor::Loop& loop_;
   drivers::config::Loaded config_;
-  const NodeParts parts_;
+  const DaemonParts parts_;
   Peers peers_;
   drivers::local::ExecAlert alert_{loop_, config_.drivers.alert};
-  NodeRole* role_ = nullptr;
+  DaemonRole* role_ = nullptr;
   drivers::local::LineServer tail_, commands_;
   bool open_ = false;
   std::size_t wakes_ = 0;  ///< of all hosts, in this outage

@@ -1,4 +1,4 @@
-#include "tools/daemon/running.h"
+#include "tools/daemon/leader.h"
 
 #include <algorithm>
 #include <nlohmann/json.hpp>
@@ -16,7 +16,7 @@ using drivers::config::Loaded;
 
 namespace {
 
-constexpr std::size_t kLongestFaults = 4'000;
+constexpr std::size_t kMaxFaultsBytes = 4'000;
 constexpr reactor::Duration kShutdownTimeout{60'000};  // longest wait for running migrations
 
 reactor::Duration utc_offset() {
@@ -36,7 +36,7 @@ bool changes_policy(const actors::Settings& before, const actors::Settings& afte
   return before.policy != after.policy || std::ranges::any_of(after.hosts, has_other_role);
 }
 
-drivers::redis::StoreSettings store_settings(const Loaded& config, const NodeParts& parts,
+drivers::redis::StoreSettings store_settings(const Loaded& config, const DaemonParts& parts,
                                              std::function<void()> replaced) {
   return {.endpoint = parts.redis,
           .keys = drivers::redis::Keys{config.settings.pool},
@@ -49,36 +49,36 @@ drivers::redis::StoreSettings store_settings(const Loaded& config, const NodePar
 
 }  // namespace
 
-Running::Running(reactor::Loop& loop, RunOptions options, Node& node, PoolHosts& hosts,
-                 actors::ports::Relay& relay)
+Leader::Leader(reactor::Loop& loop, RunOptions options, Daemon& daemon, PoolHosts& hosts,
+               actors::ports::Relay& relay)
     : loop_(loop),
       options_(std::move(options)),
-      node_(node),
-      config_(node.config()),
+      daemon_(daemon),
+      config_(daemon.config()),
       hosts_(hosts),
       relay_(relay),
-      stream_(loop, store_settings(config_, node.parts(), [this] { step_down(); }), relay_),
+      stream_(loop, store_settings(config_, daemon.parts(), [this] { step_down(); }), relay_),
       controller_(loop, {hosts_.hypervisor(), hosts_.wake(), stream_, stream_, hosts_.cloud()},
                   setup()),
       recover_(loop, controller_, {hosts_.hypervisor(), hosts_.wake(), stream_, stream_},
                config_.drivers.state_dir + "/definitions"),
       energy_(
-          loop, config_.drivers.energy, node.peers().energy(), hosts_.meter(),
+          loop, config_.drivers.energy, daemon.peers().energy(), hosts_.meter(),
           [this]() -> const actors::Pool& { return controller_.reconciler().pool(); },
           [this](const auto& host, const auto& watts) { controller_.calibrated(host, watts); }),
       dry_run_(loop, config_.drivers, controller_, [this](const auto& line) { publish(line); }),
-      page_(loop, node.web_address(), controller_, energy_, dry_run_, node.peers(),
+      page_(loop, daemon.web_address(), controller_, energy_, dry_run_, daemon.peers(),
             !options_.simulate.empty()),
-      requests_(loop, controller_, energy_.books(), [this](actors::Json& status) {
-        status.update(node_.peers().view());
+      requests_(loop, controller_, energy_.accounts(), [this](actors::Json& status) {
+        status.update(daemon_.peers().view());
         for (const actors::Json& vm : recover_.unrecovered())
           status["shut_off"].push_back(vm);
       }) {
   relay_.set(&controller_, &controller_);
   if (!config_.drivers.redis.listen.empty())
-    enrolment_.emplace(loop, node.parts().redis, config_, [this] { reload(); });
-  node_.set_role(this);
-  node_.peers().lead([this] { return hosts_to_keep_off(); });
+    enrolment_.emplace(loop, daemon.parts().redis, config_, [this] { reload(); });
+  daemon_.set_role(this);
+  daemon_.peers().lead([this] { return hosts_to_keep_off(); });
   loop_.on_tick([this] { controller_.tick(); });
   loop_.on_tick([this] { recover_.tick(wall_clock()); });
   loop_.on_tick([this] { watch_standby(); });
@@ -89,41 +89,41 @@ Running::Running(reactor::Loop& loop, RunOptions options, Node& node, PoolHosts&
   });
 }
 
-Running::~Running() {
+Leader::~Leader() {
   relay_.set(nullptr, nullptr);
-  node_.set_role(nullptr);
+  daemon_.set_role(nullptr);
 }
 
-actors::ControllerSetup Running::setup() {
+actors::ControllerSetup Leader::setup() {
   return {.settings = config_.settings,
           .version = NEMURI_VERSION,
           .wall_clock = wall_clock,
           .tail = [this](const std::string& line) { publish(line); },
           .alert = [this](const std::string& line,
-                          auto done) { node_.alert_command().tell(line, std::move(done)); },
+                          auto done) { daemon_.alert_command().tell(line, std::move(done)); },
           .changed = [this](const actors::Change& change) { recover_.note(change); },
           .utc_offset = utc_offset};
 }
 
-void Running::publish(const std::string& line) {
-  node_.publish(line);
+void Leader::publish(const std::string& line) {
+  daemon_.publish(line);
   page_.publish(line);
 }
 
-reactor::Result<reactor::Unit> Running::open() {
+reactor::Result<reactor::Unit> Leader::open() {
   page_.open();
-  const auto admitted = node_.admit_hosts(drivers::redis::Missing::create);
-  return admitted.ok() ? node_.open() : admitted;
+  const auto admitted = daemon_.admit_hosts(drivers::redis::Missing::create);
+  return admitted.ok() ? daemon_.open() : admitted;
 }
 
-std::string Running::answer(const std::string& request, bool may_act) {
+std::string Leader::answer(const std::string& request, bool may_act) {
   const auto answer = may_act ? recover_.answer(request) : std::nullopt;
   return answer ? *answer : requests_.answer(request, may_act);
 }
 
 // Redis confirms writes in their order, so an empty one confirms all before it. A controller that
 // does not lead has refused every command that it would have to save.
-void Running::confirm(std::string answer, std::function<void(const std::string&)> send) {
+void Leader::confirm(std::string answer, std::function<void(const std::string&)> send) {
   constexpr const char* kUnconfirmed =
       R"({"type":"error","error":"Redis has not confirmed this command, so it may be forgotten; check with nemuri status"})";
   if (!requests_.take_changed() || !controller_.reconciler().leads())
@@ -131,7 +131,7 @@ void Running::confirm(std::string answer, std::function<void(const std::string&)
   stream_.commit({}, [=](const auto& saved) { send(saved.ok() ? answer : kUnconfirmed); });
 }
 
-Peers::Hosts Running::hosts_to_keep_off() const {
+Peers::Hosts Leader::hosts_to_keep_off() const {
   Peers::Hosts out;
   for (const auto& [id, host] : controller_.reconciler().pool().hosts)
     if (host.actor.in_maintenance() ||
@@ -140,24 +140,24 @@ Peers::Hosts Running::hosts_to_keep_off() const {
   return out;
 }
 
-void Running::watch_standby() {
+void Leader::watch_standby() {
   constexpr reactor::Duration kEvery{2'000};
   if (!controller_.reconciler().leads() || loop_.now() - standby_watched_at_ < kEvery) return;
   standby_watched_at_ = loop_.now();
-  const auto lacks = node_.peers().what_lacks();
+  const auto lacks = daemon_.peers().what_lacks();
   if (lacks && std::exchange(standby_lacks_, *lacks) != *lacks)
     controller_.command(actors::input::StandbyChanged{*lacks});
 }
 
 // All that this process knows may be outdated, and its threads may still hold calls for libvirt.
 // Only a new start is sure to drop all of that.
-void Running::step_down() {
+void Leader::step_down() {
   if (leaving_at_) return leave();
   drivers::log::warn("another controller has taken the pool over; this one starts again");
   drivers::os::start_again();
 }
 
-void Running::reload() {
+void Leader::reload() {
   if (!options_.simulate.empty())
     return keep_settings(" is not read: a simulation has its own settings");
   auto read = drivers::config::load(options_.config);
@@ -165,22 +165,22 @@ void Running::reload() {
   const auto& faults = std::get<drivers::config::Faults>(read);
   keep_settings(
       " has faults, so nemuri keeps the old settings; " +
-      actors::clean(drivers::config::to_text(faults, options_.config, "; "), kLongestFaults));
+      actors::clean(drivers::config::to_text(faults, options_.config, "; "), kMaxFaultsBytes));
 }
 
-void Running::keep_settings(const std::string& why) {
+void Leader::keep_settings(const std::string& why) {
   const std::string said = options_.config + why;
   drivers::log::error("{}", said);
   pass_settings(said);
 }
 
-void Running::pass_settings(const std::string& difference) {
+void Leader::pass_settings(const std::string& difference) {
   stream_.set_hosts(host_names(config_), [this, difference](const actors::ports::Rows& records) {
     controller_.settings_changed(config_.settings, difference, records);
   });
 }
 
-void Running::take(Loaded config) {
+void Leader::take(Loaded config) {
   if (changes_policy(config_.settings, config.settings))
     return keep_settings(
         " changes the policy or a role, so nemuri keeps all old settings until you restart it");
@@ -200,19 +200,19 @@ void Running::take(Loaded config) {
   config.drivers.redis = config_.drivers.redis;
   config_ = std::move(config);
   hosts_.configure(config_);
-  node_.alert_command().configure(config_.drivers.alert);
+  daemon_.alert_command().configure(config_.drivers.alert);
   energy_.configure(config_.drivers.energy);
-  if (const auto admitted = node_.admit_hosts(drivers::redis::Missing::create); !admitted.ok())
+  if (const auto admitted = daemon_.admit_hosts(drivers::redis::Missing::create); !admitted.ok())
     drivers::log::error("cannot update the passwords of the hosts: {}", admitted.error().detail);
   drivers::log::info("{} read again: {}", options_.config, said);
   pass_settings(said);
 }
 
-void Running::wind_down() {
+void Leader::wind_down() {
   if (leaving_at_) return leave();
   leaving_at_ = loop_.now() + kShutdownTimeout;
   const auto next_settings = reactor::read_file(options_.config, SIZE_MAX);
-  hands_over_ = next_settings.ok() && node_.peers().has_standby_with(next_settings.value());
+  hands_over_ = next_settings.ok() && daemon_.peers().has_standby_with(next_settings.value());
   controller_.wind_down();
   if (controller_.migrations() > 0 && !hands_over_)
     drivers::log::info(
@@ -221,18 +221,18 @@ void Running::wind_down() {
         controller_.migrations());
 }
 
-void Running::leave_when_done() {
+void Leader::leave_when_done() {
   if (!leaving_at_ || left_) return;
   if (hands_over_ || controller_.migrations() == 0 || loop_.now() >= *leaving_at_) leave();
 }
 
 // After a change of conf.yaml, a restart must not pass the pool to a standby with the old settings.
 // So we keep the lease. If this is no restart, the standby takes over when the lease runs out.
-void Running::leave() {
+void Leader::leave() {
   if (std::exchange(left_, true)) return loop_.stop();
   energy_.stop();
-  node_.peers().flush([this] {
-    if (node_.peers().has_standby() && !hands_over_) return loop_.stop();
+  daemon_.peers().flush([this] {
+    if (daemon_.peers().has_standby() && !hands_over_) return loop_.stop();
     stream_.stop([this] { loop_.stop(); });
   });
 }

@@ -1,4 +1,4 @@
-#include "tools/sim/experiments/bookkeeper.h"
+#include "tools/sim/experiments/run_totals.h"
 
 #include <algorithm>
 #include <utility>
@@ -12,7 +12,7 @@ using actors::Cause;
 
 namespace {
 
-constexpr Duration kLongestGap{1'500};  // readings come each second
+constexpr Duration kMaxGap{1'500};  // readings come each second
 constexpr std::int64_t kNsPerMs = 1'000'000;
 constexpr std::int64_t kMilli = 1'000;
 
@@ -34,15 +34,15 @@ std::optional<std::int64_t> p99_ms(std::vector<Duration> times) {
 
 }  // namespace
 
-void Bookkeeper::open(const Second& first) {
-  const Account account{kLongestGap};
+void RunTotals::open(const Second& first) {
+  const Account account{kMaxGap};
   hosts_.assign(first.hosts.size(), account);
   switches_.assign(first.switches.size(), account);
   for (const HostSecond& host : first.hosts)
     cycles_.push_back({.power = host.power});
 }
 
-void Bookkeeper::count_cycles(Cycles& cycles, const HostSecond& host, Duration at) {
+void RunTotals::count_cycles(Cycles& cycles, const HostSecond& host, Duration at) {
   const bool was_asleep = std::exchange(cycles.power, host.power) == HostPower::asleep;
   if (!host.vms.empty()) cycles.unused = false;
   if (was_asleep == (host.power == HostPower::asleep)) return;
@@ -55,10 +55,10 @@ void Bookkeeper::count_cycles(Cycles& cycles, const HostSecond& host, Duration a
   cycles.sleeps.push_back(at);
   while (at - cycles.sleeps.front() >= std::chrono::days{1})
     cycles.sleeps.pop_front();
-  most_cycles_ = std::max(most_cycles_, std::ssize(cycles.sleeps));
+  max_cycles_ = std::max(max_cycles_, std::ssize(cycles.sleeps));
 }
 
-void Bookkeeper::second_over(const Second& second) {
+void RunTotals::second_over(const Second& second) {
   if (hosts_.empty()) open(second);
   const Instant now{second.at};
   sla_ = second.sla;
@@ -74,7 +74,7 @@ void Bookkeeper::second_over(const Second& second) {
   lost_ns_ += second.lost_ns;
 }
 
-void Bookkeeper::book(Account& account, const HostSecond& host, HostPower before, Instant t) {
+void RunTotals::book(Account& account, const HostSecond& host, HostPower before, Instant t) {
   actors::VmShare all_vms;  // a summary has no figures for single VMs
   for (const VmCpu& vm : host.vms)
     all_vms.cpu.count += vm.got / kUcoresPerMcore;
@@ -86,14 +86,14 @@ void Bookkeeper::book(Account& account, const HostSecond& host, HostPower before
                 .vms = {&all_vms, 1}});
 }
 
-void Bookkeeper::migration_over(const MigrationRecord& migration) {
+void RunTotals::migration_over(const MigrationRecord& migration) {
   missed_ns_ += migration.missed_ns;
   if (!migration.completed) return;
   ++completed_;
   downtimes_.push_back(migration.downtime);
 }
 
-RunSummary Bookkeeper::summary() const {
+RunSummary RunTotals::summary() const {
   RunSummary out;
   for (const auto* accounts : {&hosts_, &switches_})
     for (const Account& account : *accounts)
@@ -107,7 +107,7 @@ RunSummary Bookkeeper::summary() const {
   out.hosts_on_milli = seconds_ > 0 ? hosts_on_ * kMilli / seconds_ : 0;
   out.wakes = wakes_;
   out.useless_wakes = useless_wakes_;
-  out.max_cycles_per_day = most_cycles_;
+  out.max_cycles_per_day = max_cycles_;
   out.downtime_ms_p99 = p99_ms(downtimes_);
   return out;
 }

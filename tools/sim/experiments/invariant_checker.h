@@ -1,6 +1,6 @@
 // Checks the rules of design.md §8 during a simulation.
 //
-// The referee checks the requests of the controller. After each turn it also checks the simulated
+// The checker checks the requests of the controller. After each turn it also checks the simulated
 // world itself, not what the reconciler knows about it. It checks only what has changed since the
 // last turn, and collects all violations.
 #pragma once
@@ -17,9 +17,10 @@ namespace experiments {
 
 namespace sim = drivers::sim;
 
-class Referee final : private sim::WorldListener {
+class InvariantChecker final : private sim::WorldListener {
  public:
-  Referee(const reactor::Scheduler& loop, sim::Models& models, const actors::Settings& settings);
+  InvariantChecker(const reactor::Scheduler& loop, sim::Models& models,
+                   const actors::Settings& settings);
 
   // Call these before the controller's request reaches the models.
   void check_migrate(const actors::ports::MigrateCall& call);

@@ -1,11 +1,11 @@
-#include "actors/pool/shut_off.h"
+#include "actors/pool/start_checks.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 
 #include "actors/base/text.h"
-#include "actors/pool/doubt.h"
+#include "actors/pool/blockers.h"
 
 namespace actors {
 

@@ -1,4 +1,4 @@
-#include "tools/sim/experiments/referee.h"
+#include "tools/sim/experiments/invariant_checker.h"
 
 #include <fmt/format.h>
 
@@ -30,24 +30,25 @@ std::optional<HostId> ticket_of(const actors::Pool& pool, const VmId& vm) {
 
 }  // namespace
 
-Referee::Referee(const reactor::Scheduler& loop, Models& models, const actors::Settings& settings)
+InvariantChecker::InvariantChecker(const reactor::Scheduler& loop, Models& models,
+                                   const actors::Settings& settings)
     : loop_(loop), models_(models), settings_(settings) {
   models.world().add(*this);
 }
 
-void Referee::broke(const std::string& rule, const std::string& who) {
+void InvariantChecker::broke(const std::string& rule, const std::string& who) {
   const auto ms = loop_.now().time_since_epoch().count();
   broken_.push_back(fmt::format("{:3}.{:03} {}: {}", ms / 1'000, ms % 1'000, rule, who));
 }
 
-bool Referee::in_use(std::size_t host) const {
+bool InvariantChecker::in_use(std::size_t host) const {
   return !models_.world().hosts()[host].domains.empty() || models_.migrator().involves(host);
 }
 
 // True if the controller may not know that the host is in use: somebody else migrates a VM to it,
 // its libvirt cannot be reached, or all its domains are very new. Then a command to sleep is no
 // error, and the agent refuses it.
-bool Referee::just_begun(std::size_t host) const {
+bool InvariantChecker::just_begun(std::size_t host) const {
   const Host& there = models_.world().hosts()[host];
   return models_.hands().moves_to(host) ||
          models_.faults().now(FaultKind::link_lost, there.model.plan.name) ||
@@ -56,7 +57,7 @@ bool Referee::just_begun(std::size_t host) const {
          });
 }
 
-void Referee::happened(std::size_t host, std::size_t vm, DomainEvent domain_event) {
+void InvariantChecker::happened(std::size_t host, std::size_t vm, DomainEvent domain_event) {
   hosts_changed_.insert(host);
   vms_changed_.insert(vm);
   if (domain_event == DomainEvent::started && models_.world().vms()[vm].wish == Wish::off)
@@ -69,7 +70,7 @@ void Referee::happened(std::size_t host, std::size_t vm, DomainEvent domain_even
     ended_[vm] = loop_.now();
 }
 
-void Referee::note_stop(std::size_t host, std::size_t vm) {
+void InvariantChecker::note_stop(std::size_t host, std::size_t vm) {
   stopped_[vm] = loop_.now();
   const Vm& known = models_.world().vms()[vm];
   const bool in_migration = models_.migrator().migrating(vm) || known.lost;  // or in a broken one
@@ -78,7 +79,7 @@ void Referee::note_stop(std::size_t host, std::size_t vm) {
 }
 
 // The controller learns that a VM in `unheard_` was stopped when the host's connection is back.
-void Referee::hear_of_stops() {
+void InvariantChecker::hear_of_stops() {
   std::erase_if(unheard_, [this](std::size_t vm) {
     const Vm& known = models_.world().vms()[vm];
     if (known.wish != Wish::off) return true;
@@ -89,13 +90,13 @@ void Referee::hear_of_stops() {
 
 // libvirt forgets in a crash that the owner ended a VM. If the controller does not know it either,
 // nobody can tell this VM from one that was lost in the crash. So it may be started again.
-void Referee::forget_end(std::size_t vm) {
+void InvariantChecker::forget_end(std::size_t vm) {
   models_.world().wish(vm, Wish::runs);
   models_.world().lose(vm);
 }
 
 // A new controller learns of an earlier stop only when it connects to the host.
-void Referee::controller_starts() {
+void InvariantChecker::controller_starts() {
   ended_.clear();
   followed_.clear();
   for (std::size_t vm = 0; vm < models_.world().vms().size(); ++vm) {
@@ -107,7 +108,7 @@ void Referee::controller_starts() {
   }
 }
 
-void Referee::power_changed(std::size_t host) {
+void InvariantChecker::power_changed(std::size_t host) {
   hosts_changed_.insert(host);
   if (models_.world().hosts()[host].power != HostPower::off) return;
   for (const auto& [vm, at] : stopped_) {
@@ -118,7 +119,7 @@ void Referee::power_changed(std::size_t host) {
 }
 
 // Rules 2, 3 and 5 of design.md §8.
-void Referee::check_migrate(const MigrateCall& call) {
+void InvariantChecker::check_migrate(const MigrateCall& call) {
   ++migrations_;
   const std::size_t vm = *models_.world().find(call.vm);
   const bool others = models_.hands().moves(vm);
@@ -130,7 +131,7 @@ void Referee::check_migrate(const MigrateCall& call) {
     broke("moved within its hold", call.vm.text());
 }
 
-void Referee::check_act(const HostId& host, const VmId& vm, DomainAct act) {
+void InvariantChecker::check_act(const HostId& host, const VmId& vm, DomainAct act) {
   const auto& owned = models_.world().vms()[*models_.world().find(vm)];
   if (act == DomainAct::suspend && owned.wish == Wish::runs)
     broke("paused, though its owner wants it to run", vm.text());
@@ -143,7 +144,7 @@ void Referee::check_act(const HostId& host, const VmId& vm, DomainAct act) {
 }
 
 // The tail has a line for each change of a VM's state.
-void Referee::read(const actors::Change& line) {
+void InvariantChecker::read(const actors::Change& line) {
   if (line.kind == actors::ActorKind::vm &&
       (line.to == name_of(VmState::waiting) || line.to == name_of(VmState::moving)))
     leaving_.push_back(VmId::parse(line.id).value());
@@ -151,7 +152,7 @@ void Referee::read(const actors::Change& line) {
 
 // Reports an abort after the switch to postcopy. The abort is no error if nemuri cannot know of the
 // switch: the source does not answer, or the switch is very recent. libvirt then refuses it.
-void Referee::check_abort(const HostId& source, const VmId& vm) {
+void InvariantChecker::check_abort(const HostId& source, const VmId& vm) {
   const auto here = models_.world().find(source);
   const Domain* domain = models_.world().domain(*here, *models_.world().find(vm));
   const bool answers = models_.hypervisor().is_heard(*here);
@@ -162,7 +163,8 @@ void Referee::check_abort(const HostId& source, const VmId& vm) {
 }
 
 // Rules 1 and 5 of design.md §8.
-void Referee::check_agent_command(const HostId& host, const actors::ports::AgentCommand& command) {
+void InvariantChecker::check_agent_command(const HostId& host,
+                                           const actors::ports::AgentCommand& command) {
   if (command.kind != actors::ports::CommandKind::suspend) return;
   ++suspends_;
   const std::size_t here = *models_.world().find(host);
@@ -171,7 +173,7 @@ void Referee::check_agent_command(const HostId& host, const actors::ports::Agent
 }
 
 // Checks rules 1 and 2 of design.md §8 on the simulated world.
-void Referee::check(const actors::Reconciler& reconciler) {
+void InvariantChecker::check(const actors::Reconciler& reconciler) {
   for (const VmId& vm : std::exchange(leaving_, {})) {
     if (reconciler.pool().migration_of(vm)) followed_.insert(*models_.world().find(vm));
     check_ticket(reconciler.pool(), vm);
@@ -185,7 +187,7 @@ void Referee::check(const actors::Reconciler& reconciler) {
   vms_changed_.clear();
 }
 
-void Referee::check_ticket(const actors::Pool& pool, const VmId& vm) {
+void InvariantChecker::check_ticket(const actors::Pool& pool, const VmId& vm) {
   const auto host = ticket_of(pool, vm);
   if (!host) return;
   std::set<VmId>& holders = tickets_[*host];
@@ -200,13 +202,13 @@ void Referee::check_ticket(const actors::Pool& pool, const VmId& vm) {
 }
 
 // A host that is in use must be awake. A crashed host is no violation: its VMs are already gone.
-void Referee::check_host(std::size_t host) {
+void InvariantChecker::check_host(std::size_t host) {
   const Host& there = models_.world().hosts()[host];
   if (there.power == HostPower::awake || there.power == HostPower::off) return;
   if (in_use(host)) broke("not awake while in use", there.model.plan.name.text);
 }
 
-void Referee::check_vm(std::size_t vm) {
+void InvariantChecker::check_vm(std::size_t vm) {
   const World& world = models_.world();
   const Vm& known = world.vms()[vm];
   const auto running = std::ranges::count_if(
