@@ -101,7 +101,7 @@ endfunction()
 
 # Common headers are compiled once. Even then, the JSON library costs each file half a second.
 # So only the targets that use it get it.
-set(WITH_JSON views recover daemon cli report sim_tool drivers_local drivers_power drivers_openstack actors_tests openstack_tests)
+set(WITH_JSON views daemon cli report sim_tool drivers_power drivers_openstack actors_tests openstack_tests)
 add_compile_options(-pthread -D_FILE_OFFSET_BITS=64 -DFMT_SHARED)  # some libraries set these, and they change the headers
 file(CONFIGURE OUTPUT empty.cpp CONTENT "")
 foreach(headers headers headers_json)
@@ -133,11 +133,11 @@ function(nemuri_library name folders)
 endfunction()
 
 nemuri_library(reactor reactor PkgConfig::UV Threads::Threads)
-set(ROOMS base ports history inventory messages vm host migration pool energy policy reconciler controller)
+set(ROOMS base api ports history inventory messages vm host migration pool energy policy reconciler controller)
 list(TRANSFORM ROOMS PREPEND actors/)
 nemuri_library(actors "actors;${ROOMS}" reactor nlohmann_json::nlohmann_json fmt::fmt)
 nemuri_library(actors_agent actors/agent actors)
-nemuri_library(views actors/views actors)
+nemuri_library(views "actors/views;actors/commands" actors)
 nemuri_library(drivers_os drivers/os actors spdlog::spdlog PkgConfig::SYSTEMD)
 nemuri_library(drivers_config drivers/config actors yaml-cpp)
 nemuri_library(drivers_pki drivers/pki drivers_os OpenSSL::SSL)

@@ -144,10 +144,10 @@ endforeach()
 
 # Random input for each parser, for half a minute: one test for each folder of fuzz/corpus.
 if(SANITIZE STREQUAL "fuzzer")
-  set(commands cli/replay/file_source.cpp cli/line_text.cpp daemon/requests.cpp sim/journal_lines.cpp)
+  set(commands cli/replay/file_source.cpp daemon/requests.cpp sim/journal_lines.cpp)
   list(TRANSFORM commands PREPEND ${CMAKE_SOURCE_DIR}/tools/)
   add_executable(fuzz fuzz/fuzz.cpp ${commands})
-  target_link_libraries(fuzz PRIVATE experiments views drivers_xml drivers_power drivers_energy
+  target_link_libraries(fuzz PRIVATE experiments views recover drivers_xml drivers_power drivers_energy
                         drivers_local drivers_redis -fsanitize=fuzzer)
   target_compile_options(fuzz PRIVATE -Wno-unused-result)
   file(GLOB corpora CONFIGURE_DEPENDS fuzz/corpus/*)

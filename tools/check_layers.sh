@@ -42,13 +42,15 @@ room pool "$below"
 room policy "$below" pool
 room reconciler "$below" pool policy
 room energy "$below" pool
-room controller "$below" pool policy reconciler energy
-room views "$below" pool policy reconciler energy controller
+room api "$below"
+room controller "$below" pool policy reconciler energy api
+room views "$below" pool policy reconciler energy api controller
+room commands "$below" pool policy reconciler api views
 # Only one class tells each kind of actor, so that no change misses the tail or an index.
 forbid actors/reconciler '(actor|vm|admission|migration)\.on\(context_' 'use Vms::tell() or Migrations::tell()' \
   '^actors/reconciler/(vms|migrations)\.cpp:'
 forbid drivers '#include "actors/' 'drivers see actors/ports and settings only' \
-  '"actors/(base|ports|agent)/|drivers/(config|settings\.h|sim/scenario).*"actors/'
+  '"actors/(base/|ports/|agent/|api/protocol)|drivers/(config|settings\.h|sim/scenario).*"actors/'
 forbid drivers '#include "tools/' 'tools use drivers, not the other way round'
 # Each program may use those before it.
 before=

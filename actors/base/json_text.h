@@ -33,6 +33,9 @@ template <class Tag>
 const std::string& id_text(const Id<Tag>& id) {
   return id.text;
 }
+inline std::string_view id_text(const std::same_as<std::string> auto& key) {
+  return key;
+}
 inline std::string id_text(const VmId& id) {
   return id.text();
 }
@@ -96,7 +99,7 @@ void append(std::string& out, const Text& value) {
 }
 
 template <class AnyId>
-  requires requires(const AnyId& id) { id_text(id); }
+  requires(!std::same_as<AnyId, std::string> && requires(const AnyId& id) { id_text(id); })
 void append(std::string& out, const AnyId& value) {
   append_quoted(out, id_text(value));
 }

@@ -86,4 +86,9 @@ std::string to_text(const Reason& reason) {
   return cut_short ? out.substr(0, out.size() - 2) : out;
 }
 
+std::string text_after(const HostId& host, const Reason& reason) {
+  const std::string text = to_text(reason), name = host.text + " ";
+  return text.starts_with(name) ? text.substr(name.size()) : text;
+}
+
 }  // namespace actors

@@ -67,5 +67,7 @@ struct Reason {
 Reason for_vm(Reason reason, std::string_view name, const VmId& vm);
 /// Returns the reason as a sentence for people, to be printed after the name of the VM or host.
 std::string to_text(const Reason& reason);
+/// The same, but the text does not begin with this host's name again.
+std::string text_after(const HostId& host, const Reason& reason);
 
 }  // namespace actors

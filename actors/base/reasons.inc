@@ -23,6 +23,7 @@ ROW(arrived, "arrived; the reservation stays until its load is known"),
 ROW(not_arrived, "did not arrive; the reservation ends"),
 ROW(window_full, "its load is known; the reservation ends"),
 ROW(host_quarantined, "gets no VMs for a while: a migration to it has ended badly"),
+ROW(host_in_state, "is {detail}"),
 ROW(host_unusable, "{about} cannot take VMs now"),
 
 // The cloud.
@@ -200,6 +201,8 @@ ROW(forbidden, "may not run on {about}, by the rule \"{detail}\""),
 ROW(excluded, "left alone: see `manage` and `exclude` in conf.yaml, and the label `manage=no`"),
 ROW(movable_again, "can be migrated again"),
 ROW(stopped, "stopped on {about}: {detail}"),
+ROW(migrated_away, "stopped on {about}: migrated by you or another program"),
+ROW(moves_to, "moves to {about}"),
 ROW(broken_in_postcopy,
     "the migration from {about} broke during or after its switch; both hosts may have memory "
     "of the VM, so do not touch it on either host; nemuri tries to repair it, which can take "

@@ -152,4 +152,11 @@ bool is_small_json(std::string_view text) {
   return values <= kMaxValues && copies <= kMaxCopies;
 }
 
+std::string age_text(reactor::Duration age) {
+  const std::int64_t ms = age.count();
+  if (ms < 60'000) return fmt::format("{}.{}s", ms / 1000, ms % 1000 / 100);
+  if (ms < 3'600'000) return fmt::format("{}m {}s", ms / 60'000, ms / 1000 % 60);
+  return fmt::format("{}h {}m", ms / 3'600'000, ms / 60'000 % 60);
+}
+
 }  // namespace actors

@@ -33,6 +33,11 @@ std::string in_quotes(std::string_view text);
 
 /// Formats a name for a message: in quotes unless it is one word of ASCII. Not for commands.
 std::string as_name(std::string_view name);
+/// The same for a VM. If its name looks like a UUID, returns its own UUID, because a command would
+/// take that name for another VM.
+inline std::string shown_name(std::string_view name, const VmId& vm) {
+  return VmId::parse(name) ? vm.text() : as_name(name);
+}
 
 /// Quotes a word of a command if the shell needs it. Use it for every command that nemuri prints,
 /// because people paste them into a shell.
@@ -41,6 +46,9 @@ std::string shell_word(std::string_view text);
 /// Names a VM in a command. Uses the UUID unless the name is a plain word, because a host could
 /// choose a name that reads like advice from nemuri, or like an option.
 std::string vm_word(std::string_view name, const VmId& vm);
+
+/// Formats a time in few characters: "1m 5s", "20.1s".
+std::string age_text(reactor::Duration age);
 
 /// Parses a decimal number without a sign. None: the text contains anything else, or the number is
 /// not between `min` and `max`.

@@ -168,11 +168,6 @@ void Controller::commit(const Result<ports::Writes>& writes, ports::Done<Unit> d
   ports_.store.commit(writes.value(), std::move(done));
 }
 
-std::optional<input::PauseAsked> Controller::saved_pause() {
-  if (!saved_[Table::pool].contains("pause")) return std::nullopt;
-  return tables::pause(saved_[Table::pool]["pause"], loop_.now(), since_1970());
-}
-
 void Controller::settings_changed(Settings settings, std::string difference,
                                   const ports::Rows& records) {
   setup_.settings = std::move(settings);
@@ -186,15 +181,14 @@ void Controller::commands(std::vector<Input> inputs) {
   end_turn();
 }
 
-// Keeps the XML of the new VM. First drops the XML of VMs that no longer wait to be started.
-void Controller::create(input::CreateAsked vm, std::string xml) {
+// First drops the XML of VMs that no longer wait to be started.
+void Controller::keep_definition(const VmId& vm, std::string xml) {
   std::erase_if(definitions_, [this](const auto& kept) {
     return std::ranges::none_of(reconciler().pool().hosts, [&](const auto& host) {
       return host.second.to_start.contains(kept.first);
     });
   });
-  definitions_[vm.vm] = std::move(xml);
-  command(std::move(vm));
+  definitions_[vm] = std::move(xml);
 }
 
 // These functions are not in the header, because every use of an Input is slow to compile.
@@ -248,7 +242,8 @@ void Controller::leading(ports::Leadership lead) {
     if (const auto vm = VmId::parse(key)) event.snapshots.push_back(*vm);
   if (!std::exchange(has_led_, true)) {
     event.records = tables::records(saved_[Table::hosts], since_1970());
-    event.pause = saved_pause();
+    if (saved_[Table::pool].contains("pause"))
+      event.pause = tables::pause(saved_[Table::pool]["pause"], loop_.now(), since_1970());
     event.histories = tables::histories(saved_[Table::histories]);
     event.holds = tables::holds(saved_[Table::holds], loop_.now(), since_1970());
   }

@@ -30,13 +30,13 @@ struct Ports {
 struct ControllerSetup {
   Settings settings;
   std::string version;
-  std::function<Duration()> wall_clock;   ///< since 1970; for people and for saved records
-  std::function<void(std::string)> tail;  ///< gets each line of the tail; may be empty
+  std::function<Duration()> wall_clock;            ///< since 1970; for people and for saved records
+  std::function<void(const api::TailLine&)> tail;  ///< gets each line of the tail; may be empty
   /// Sends an alert (alert_line()) to people; may be empty.
   std::function<void(std::string, ports::Done<reactor::Unit>)> alert{};
   /// false: writes no journal, but keeps the same timing. For simulations.
   bool journaled = true;
-  std::function<void(const Change&)> changed{};  ///< gets each change as a struct; may be empty
+  std::function<void(const Change&)> changed{};  ///< cheaper than `tail`; may be empty
   std::function<Duration()> utc_offset{};        ///< of the local time now; empty: 0
   PolicyFactory policies = make_policy;
 };
@@ -56,14 +56,12 @@ class Controller final : public ports::HypervisorListener, public ports::StoreLi
   void command(Input input) { commands({std::move(input)}); }
   /// Handles several commands in one turn.
   void commands(std::vector<Input> inputs);
-  /// Like command(), but creates a VM with this definition.
-  void create(input::CreateAsked vm, std::string xml);
+  /// Keeps the XML for the input::CreateAsked that follows.
+  void keep_definition(const VmId& vm, std::string xml);
   /// Starts no new migration and no sleep from now on; running migrations continue.
   void wind_down();
 
   const Reconciler& reconciler() const { return reconciler_; }
-  /// The pause as it is in the store. None: the store says nothing about it.
-  std::optional<input::PauseAsked> saved_pause();
   /// The number of running migrations. Broken ones do not count, because they may wait for a
   /// person. A migration counts until nemuri has tried once to restore the VM's snapshots.
   std::size_t migrations() const;

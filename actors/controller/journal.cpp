@@ -138,13 +138,8 @@ std::optional<JournalEntry> Journal::turn(reactor::Instant now, Duration wall,
   return entry;
 }
 
-std::string tail_line(const JournalEntry& entry, const Change& change) {
-  std::string out;
-  Writer line{out};
-  line("type", "change"sv)("wall_ms", entry.wall)("t_ms", entry.t)("turn", entry.turn);
-  Change::fields(line, change);
-  line("text", to_text(change.reason)).end();
-  return out;
+api::TailLine tail_line(const JournalEntry& entry, const Change& change) {
+  return {change, entry.wall, entry.t, entry.turn, to_text(change.reason)};
 }
 
 }  // namespace actors

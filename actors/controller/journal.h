@@ -5,6 +5,7 @@
 // entries of a run can be sorted. Source: design.md §5.
 #pragma once
 
+#include "actors/api/progress.h"
 #include "actors/reconciler/reconciler.h"
 
 namespace actors {
@@ -64,7 +65,6 @@ class Journal {
   std::vector<reactor::Instant> idle_;
 };
 
-/// One line of tail: the change and when it was, as one JSON object without a line end.
-std::string tail_line(const JournalEntry& entry, const Change& change);
+api::TailLine tail_line(const JournalEntry& entry, const Change& change);
 
 }  // namespace actors

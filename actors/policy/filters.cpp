@@ -89,4 +89,16 @@ std::optional<Reason> why_not(const Placement& placement) {
   return std::nullopt;
 }
 
+std::optional<Reason> why_not_in_detail(const Placement& placement) {
+  const Host& host = placement.target;
+  const auto is = [](std::string_view state) {
+    return Reason{.code = ReasonCode::host_in_state, .detail = std::string{state}};
+  };
+  if (host.actor.in_maintenance()) return is("in maintenance");
+  if (const auto until = host.actor.quarantined_until())
+    return Reason{.code = ReasonCode::host_quarantined, .clears_at = until};
+  if (auto why = host.cloud ? host.cloud->why_closed() : std::nullopt) return why;
+  return wait_for(host) ? why_not(placement) : is(name_of(host.actor.state()));
+}
+
 }  // namespace actors

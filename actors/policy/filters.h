@@ -30,5 +30,7 @@ struct Placement {
 
 /// The reason of the first filter that refuses the placement. None: all allow it.
 std::optional<Reason> why_not(const Placement& placement);
+/// The same for people. If the host takes no VM at all, the reason says why.
+std::optional<Reason> why_not_in_detail(const Placement& placement);
 
 }  // namespace actors

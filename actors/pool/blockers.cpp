@@ -94,6 +94,16 @@ std::optional<Reason> why_none_leaves(const Pool& pool, const HostId& host) {
   return Reason{.code = ReasonCode::source_away, .about = host.text};
 }
 
+std::optional<Reason> why_fixed(reactor::Instant now, const Pool& pool, const VmId& id) {
+  const VmActor& vm = pool.vms.at(id).actor;
+  if (auto why = why_none_leaves(pool, vm.host())) return why;
+  if (!vm.target().text.empty() && vm.slot() != Slot::awaited)
+    return Reason{.code = ReasonCode::moves_to, .about = vm.target().text};
+  if (auto why = vm.waits(now)) return why;
+  if (auto why = vm.fixed(now)) return why;
+  return why_pinned(pool, id);
+}
+
 std::optional<Reason> why_may_be_on(const Host& host) {
   if (host.actor.state() != HostState::asleep ||
       host.actor.record().last_power() != LastPower::may_be_on)

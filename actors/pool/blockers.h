@@ -20,6 +20,9 @@ std::optional<Reason> why_must_stay(const Pool& pool, const VmId& vm);
 /// Returns a reason if the host is not awake. Its VMs cannot migrate then. So they must not hold
 /// admission tickets, because other VMs need these tickets and the room that they reserve.
 std::optional<Reason> why_none_leaves(const Pool& pool, const HostId& host);
+/// Why the policy may not move the VM now. None: it may.
+std::optional<Reason> why_fixed(reactor::Instant now, const Pool& pool, const VmId& id);
+
 /// Returns a reason if the host counts as asleep, but may be on.
 std::optional<Reason> why_may_be_on(const Host& host);
 

@@ -19,6 +19,10 @@ using namespace std::string_view_literals;
 struct Io {
   std::int64_t net_in = 0, net_out = 0, disk_read = 0, disk_write = 0;
   friend bool operator==(const Io&, const Io&) = default;
+  static void fields(auto& archive, auto& self) {
+    archive("net_in", self.net_in)("net_out", self.net_out)("disk_read", self.disk_read);
+    archive("disk_write", self.disk_write);
+  }
 };
 struct IoKind {
   const char* name;

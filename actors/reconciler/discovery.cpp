@@ -124,10 +124,11 @@ void Discovery::at_home(const Host& host, const ports::DomainStatus& status) {
 }
 
 void Discovery::gone(Host& host, const ports::DomainStatus& status) {
-  const bool migrated = entry(status.vm).left_home;
-  const std::string how{words_of(migrated ? ports::ShutoffReason::migrated : status.shutoff)};
+  const bool migrated =
+      entry(status.vm).left_home || status.shutoff == ports::ShutoffReason::migrated;
+  const std::string how{words_of(status.shutoff)};
   pool_.inventory.end(status.vm, host.name());
-  vms_.tell(status.vm, Vanished{{stopped, {}, host.name().text, how}});
+  vms_.tell(status.vm, Vanished{{migrated ? migrated_away : stopped, {}, host.name().text, how}});
   if (migrated && is_settled(entry(status.vm))) seek(status.vm, host);
 }
 

@@ -24,6 +24,7 @@ class PoolGuard {
   std::optional<Reason> why_held() const;
   /// The pool's state. nemuri starts new actions only in the state `leading`.
   PoolState state() const;
+  input::PauseAsked pause() const { return {paused_, paused_until_}; }
 
   void take(const input::Leading& event);
   void take(const input::NotLeading& event);

@@ -34,6 +34,7 @@ class Reconciler {
   /// The pool's state. It is `not_leading` if Redis is gone or another controller leads.
   PoolState pool_state() const { return guard_.state(); }
   std::optional<Reason> why_held() const { return guard_.why_held(); }
+  input::PauseAsked pause() const { return guard_.pause(); }
   const Alerts& alerts() const { return alerts_; }
 
   std::string snapshot() const;  ///< JSON

@@ -76,16 +76,4 @@ Json live_view(Instant now, const Reconciler& reconciler, const EnergyAccounts& 
   return out;
 }
 
-Json meters_view(Instant now, const EnergyAccounts& accounts) {
-  Json list = Json::array();
-  for (const auto& [name, gauge] : accounts.meters())
-    list.push_back({{"name", name},
-                    {"source", gauge.last.meter.source},
-                    {"accuracy_pct", gauge.last.meter.accuracy_pct},
-                    {"milliwatts", gauge.last.power.count},
-                    {"age_ms", (now - gauge.heard_at.value_or(now)).count()},
-                    {"refused", gauge.refused}});
-  return {{"type", "meters"}, {"meters", std::move(list)}};
-}
-
 }  // namespace actors

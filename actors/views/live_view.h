@@ -12,7 +12,4 @@ namespace actors {
 Json live_view(reactor::Instant now, const Reconciler& reconciler, const EnergyAccounts& accounts,
                const ports::Joules& today);
 
-/// The last reading of each watt meter, for `nemuri status --meters`.
-Json meters_view(reactor::Instant now, const EnergyAccounts& accounts);
-
 }  // namespace actors

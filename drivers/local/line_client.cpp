@@ -5,17 +5,16 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <nlohmann/json.hpp>
 #include <utility>
 
-#include "actors/base/json.h"
+#include "actors/api/protocol.h"
 #include "actors/base/text.h"
 
 namespace drivers::local {
 
 namespace {
 
-using json = nlohmann::ordered_json;
+namespace api = actors::api;
 using reactor::Duration;
 
 constexpr Duration kRequestTimeout{200};  // without a request by then, a client gets the live tail
@@ -117,16 +116,16 @@ void LineClient::serve(const std::string& line) {
   if (line.find_first_not_of(" \t\r") == line.npos) return;
   requested_ = true;
   if (!actors::is_small_json(line)) return say_error("the request has too many keys or levels");
-  const json request = actors::parse_json(line);
-  if (!request.is_object() || !request.contains("op") || !request["op"].is_string())
-    return say_error("the request is not a JSON object with an \"op\", such as {\"op\":\"tail\"}");
+  const actors::ParsedJson request{line};
+  const auto op = api::op_of(request.tree());
+  if (!op.ok()) return say_error(op.error().detail);
   asked_ = true;
-  if (request["op"] == "history") return say_history();
-  if (request["op"] != "tail") return say_answer(setting_.answer(line));
-  const json since = request.value("since_ms", json(0U));
-  if (!since.is_number_unsigned() || since.get<std::uint64_t>() > INT32_MAX * std::uint64_t{1'000})
-    return say_error("since_ms is not a number of milliseconds");
-  const Duration back{since.get<Duration::rep>()};
+  if (op.value() == api::GetTailHistory::kKind) return say_history();
+  if (op.value() != api::Tail::kKind) return say_answer(setting_.answer(line));
+  const auto tail = api::read_request<api::Tail>(request.tree());
+  if (!tail.ok()) return say_error(tail.error().detail);
+  const Duration back = tail.value().since;
+  if (back < Duration{}) return say_error("since_ms is negative");
   follow(back.count() == 0 ? setting_.log.end() : setting_.log.since(setting_.loop.now() - back));
 }
 
@@ -153,11 +152,11 @@ void LineClient::follow(std::int64_t from) {
 
 void LineClient::say_history() {
   const Duration back = setting_.loop.now() - setting_.log.begins();
-  write(actors::print_json(json{{"type", "history"}, {"reaches_ms", back.count()}}) + "\n");
+  write(api::answer_line(api::TailHistory{back}) + "\n");
 }
 
 void LineClient::say_error(const std::string& what) {
-  write(actors::print_json(json{{"type", "error"}, {"error", what}}) + "\n");
+  write(api::answer_line(api::Refusal{what}) + "\n");
 }
 
 void LineClient::notify() {
@@ -189,7 +188,7 @@ void LineClient::catch_up() {
       from < setting_.log.end() ? setting_.log.at(from).first_line : setting_.log.lines();
   const std::int64_t lost = line - std::exchange(next_line_, line);
   next_ = from;
-  write(actors::print_json(json{{"type", "lost"}, {"count", lost}}) + "\n");
+  write(api::answer_line(api::LostLines{lost}) + "\n");
 }
 
 void LineClient::write(const std::string& text) {

@@ -2,12 +2,10 @@
 //
 // Both sides write lines of JSON, so `socat - UNIX:PATH` is a client. New lines go out every 10 ms,
 // from one log for all clients. A client that is too slow loses lines, and gets
-// {"type":"lost","count":n} instead. A client that reads nothing for 30 s is disconnected.
+// api::LostLines instead. A client that reads nothing for 30 s is disconnected.
 //
-// A client that sends nothing within 200 ms gets all new lines. After
-// {"op":"tail","since_ms":600000} it first gets the lines of the last ten minutes. The answer to
-// {"op":"history"} says how far back these lines reach. A request with any other "op" goes to the
-// function `answer`, which returns one line.
+// The server itself handles the requests of actors/api/protocol.h. All others go to the function
+// `answer`, which returns one line.
 #pragma once
 
 #include <functional>

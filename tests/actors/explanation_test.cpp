@@ -4,6 +4,7 @@
 
 #include "actors/views/status.h"
 #include "tests/actors/pools.h"
+#include "tests/actors/requests.h"
 
 using namespace actors;
 
@@ -13,8 +14,8 @@ namespace {
 std::string why(const World& world, const std::string& name, const std::string& about) {
   const auto answer = explanation_of(world.now(), world.reconciler(), name);
   REQUIRE(answer.ok());
-  for (const auto& line : answer.value()["lines"])
-    if (line["about"] == about) return line["why"];
+  for (const auto& line : answer.value().lines)
+    if (line.about == about) return line.why;
   return "nothing";
 }
 
@@ -72,7 +73,7 @@ TEST_CASE("explanation: the name of a VM cannot put a command into the advice") 
   REQUIRE(world.run_until([&] { return world.parked("x$(id)"); }));
   world.run(1min);
   CHECK(why(world, "wh1", "x$(id)").ends_with("nemuri explain " + vm_id("x$(id)").text()));
-  const auto refused = destination_of(world.now(), world.reconciler(), "x$(id)", {});
+  const auto refused = requests::decide(world, api::Migrate{{}, "x$(id)", {}});
   REQUIRE_FALSE(refused.ok());
   CHECK(refused.error().detail.ends_with("nemuri explain " + vm_id("x$(id)").text()));
 }
@@ -83,20 +84,24 @@ TEST_CASE("explanation and status: a host's text is not UTF-8: both can be writt
   world.add("c", "wh1");
   world.run(20s);
   const auto explanation = explanation_of(world.now(), world.reconciler(), "c");
-  for (const Json& answer : {explanation.value(), status_of(world.now(), world.reconciler())})
+  for (const Json& answer :
+       {to_json(explanation.value()), to_json(status_of(world.now(), world.reconciler()))})
     CHECK(answer.dump().find(R"(disk \\xff)") != std::string::npos);
 }
 
-TEST_CASE("status of some hosts: lists their VMs and the VMs asked for, and nothing else") {
+TEST_CASE("status: only a VM that moves or waits is notable, and a sleeping host has no load") {
   World world = quiet_world();
-  make_active(world);
-  const std::vector<HostId> hosts{{"wh1"}, {"nobody"}, {"wh1"}};
-  const Json some = status_of(world.now(), world.reconciler(), hosts, {vm_id("nobody")});
-  CHECK(some["hosts"].size() == 1);
-  REQUIRE(some["vms"].size() == 1);
-  CHECK(some["vms"][0]["name"] == "b");
-  CHECK(status_of(world.now(), world.reconciler(), hosts, {vm_id("a")})["vms"] ==
-        status_of(world.now(), world.reconciler())["vms"]);
+  const auto status = [&] { return status_of(world.now(), world.reconciler()); };
+  const auto notable = [&] {
+    return std::ranges::count(status().vms, true, &api::VmStatus::notable);
+  };
+  CHECK(notable() == 0);
+  const api::HostStatus asleep = status().hosts.back();
+  CHECK((asleep.state == HostState::asleep && !asleep.cpu && !asleep.load_pct));
+  world.give(input::MoveAsked{vm_id("a"), {"s1"}});
+  CHECK(notable() == 1);
+  REQUIRE(world.run_until([&] { return world.out("a"); }));
+  CHECK(notable() == 0);  // although it has a hold
 }
 
 TEST_CASE("explanation: pack shows what a host, its drain and a move cost") {

@@ -231,7 +231,9 @@ void World::give(Input input) {
   const auto* asked = std::get_if<input::CreateAsked>(&input);
   if (!asked) return run_->controller.value().command(std::move(input));
   sim().add_vm(asked->vm, {.name = asked->name, .memory = asked->memory});
-  run_->controller.value().create(*asked, "<domain><uuid>" + asked->vm.text() + "</uuid></domain>");
+  run_->controller.value().keep_definition(
+      asked->vm, "<domain><uuid>" + asked->vm.text() + "</uuid></domain>");
+  run_->controller.value().command(*asked);
 }
 
 void World::set(const Settings& settings) {

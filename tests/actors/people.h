@@ -43,7 +43,7 @@ inline input::StatusRead memory_on_s1(ports::ShutoffReason ending) {
 }
 
 inline Json status(const World& world) {
-  return status_of(world.now(), world.reconciler());
+  return to_json(status_of(world.now(), world.reconciler()));
 }
 
 inline Json waits(const World& world) {

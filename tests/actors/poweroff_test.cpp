@@ -411,7 +411,7 @@ TEST_CASE("poweroff: the status shows no load for a host that is off") {
   Settings settings = of_servers(1);
   settings.power.idle_before_sleep = 1min;
   const World world = at_night(settings);
-  const Json hosts = status_of(world.now(), world.reconciler())["hosts"];
+  const Json hosts = to_json(status_of(world.now(), world.reconciler()))["hosts"];
   CHECK(hosts[0].contains("load_pct"));
   CHECK_FALSE(hosts[1].contains("load_pct"));
   CHECK_FALSE(hosts[1].contains("cpu_mcores"));

@@ -56,7 +56,8 @@ TEST_CASE(
     World world = met_under_way("wh1", "s1", phase);
     REQUIRE(world.run_until([&] { return record(world) != nullptr; }, 2s));
     CHECK(world.vm_state("a") == VmState::moving);
-    CHECK(status_of(world.now(), world.reconciler())["migrations"][0]["mode"] == "unknown");
+    CHECK(to_json(status_of(world.now(), world.reconciler()))["migrations"][0]["mode"] ==
+          "unknown");
     if (phase == Phase::copying)
       REQUIRE(world.models().migrator().switch_over(world.vm_at("a")).ok());
     REQUIRE(world.run_until([&] { return record(world)->phase() == Phase::resumed; }, 5s));
@@ -147,7 +148,7 @@ TEST_CASE("reconciler: somebody else's migration, found under way, is never give
   world.run(1min);
   CHECK(world.acts(ports::DomainAct::abort) == 0);
   CHECK(world.state("s1") == HostState::awake);
-  const Json status = status_of(world.now(), world.reconciler());
+  const Json status = to_json(status_of(world.now(), world.reconciler()));
   CHECK(status["migrations"].at(0)["id"] == "manual");
   CHECK(status["shut_off"].empty());
 }

@@ -4,6 +4,7 @@
 #include "actors/pool/start_checks.h"
 #include "actors/views/explanation.h"
 #include "tests/actors/people.h"
+#include "tests/actors/requests.h"
 
 namespace people {
 
@@ -134,18 +135,21 @@ TEST_CASE("manual: an operator starts a VM on a sleeping host: the host is woken
     const auto& starts = world.pool().hosts.at({"s1"}).to_start;
     for (int ms = 0; ms < 20'000 && starts.at(vm_id("a")).step < StartStep::ordered; ++ms)
       world.run(1ms);
-    CHECK(vm_to_stop(world.pool(), "a").error().detail.starts_with("libvirt is starting"));
+    CHECK(requests::decide(world, api::Stop{{}, "a"})
+              .error()
+              .detail.starts_with("libvirt is starting"));
   }
   SUBCASE("a VM with the same name runs: `nemuri stop` needs the UUID") {
     const ports::DomainStatus other{
         .vm = vm_id("other"), .state = ports::DomainState::running, .name = "a"};
     world.give(input::StatusRead{{"wh1"}, other.vm, other});
-    CHECK(vm_to_stop(world.pool(), "a").error().detail.starts_with("several VMs"));
-    CHECK(vm_to_stop(world.pool(), vm_id("a").text()).value() == vm_id("a"));
+    CHECK(requests::decide(world, api::Stop{{}, "a"}).error().detail.starts_with("several VMs"));
+    CHECK(requests::decide(world, api::Stop{{}, vm_id("a").text()}).value().answer.vm ==
+          vm_id("a"));
   }
   SUBCASE("the operator stops it meanwhile: not started") {
     world.run(100ms);
-    REQUIRE(vm_to_stop(world.pool(), "a").value() == vm_id("a"));
+    REQUIRE(requests::decide(world, api::Stop{{}, "a"}).value().answer.vm == vm_id("a"));
     world.give(input::StopAsked{vm_id("a")});
     world.run(1min);
     CHECK(world.count("a", ReasonCode::not_started) == 1);

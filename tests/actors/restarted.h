@@ -111,7 +111,7 @@ class RestartedController {
   }
   const Pool& seen() const { return witness_.pool(); }
   const Copy& copy(const HostId& host) const { return seen().inventory.at(kVm).on(host); }
-  Json status() const { return status_of(now_, witness_.reconciler()); }
+  Json status() const { return to_json(status_of(now_, witness_.reconciler())); }
   const Migration* record() const { return seen().migration_of(kVm); }
   void check_replays() { witness_.check_replays(); }
 

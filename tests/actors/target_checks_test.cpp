@@ -3,6 +3,7 @@
 
 #include "actors/views/explanation.h"
 #include "tests/actors/pools.h"
+#include "tests/actors/requests.h"
 
 using namespace actors;
 
@@ -74,7 +75,7 @@ TEST_CASE("target check: an operator's migration is checked anew") {
   world.run(3min);
   CHECK(world.count("a", ReasonCode::target_rejected) == 1);
   CHECK(world.pool().vms.at(vm_id("a")).last_error.has_value());
-  CHECK(destination_of(world.now(), world.reconciler(), "a", {"s2"}).ok());
+  CHECK(requests::decide(world, api::Migrate{{}, "a", {"s2"}}).ok());
   world.mend("s2", FaultKind::storage_lost);
   world.give(input::MoveAsked{vm_id("a"), {"s2"}});
   CHECK(world.run_until([&] { return world.migrating("a"); }, 1s));

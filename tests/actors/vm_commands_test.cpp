@@ -5,6 +5,7 @@
 #include "actors/views/explanation.h"
 #include "actors/views/status.h"
 #include "tests/actors/pools.h"
+#include "tests/actors/requests.h"
 
 using namespace actors;
 
@@ -29,11 +30,12 @@ World small_hosts(int hosts, std::vector<VmRule> rules = {}) {
 
 /// The host that was chosen, or why there is none.
 std::string create(World& world, const std::string& name, const std::string& on = "") {
-  const auto host = host_for(world.pool(), {vm_id(name), name, kTwoGib, "kvm"}, {on});
-  if (!host.ok()) return host.error().detail;
-  world.give(input::CreateAsked{vm_id(name), host.value(), name, kTwoGib});
+  const auto decision = requests::decide(world, api::Create{{{}, {}, {on}}},
+                                         ports::VmRequirements{vm_id(name), name, kTwoGib, "kvm"});
+  if (!decision.ok()) return decision.error().detail;
+  world.give(decision.value().inputs.at(0));
   world.run(100ms);
-  return host.value().text;
+  return decision.value().answer.host.value().text;
 }
 
 void start_third_on_h1(World& world) {
@@ -58,7 +60,7 @@ TEST_CASE("create: while a host wakes, its memory and the name are kept for the 
 
 TEST_CASE("create: follows the rules") {
   World world = small_hosts(3, {{.vms = {"c"}, .hosts = {"h3"}}});
-  CHECK(create(world, "c", "h2") == "a rule forbids h2 (c: only on h3)");
+  CHECK(create(world, "c", "h2") == "h2: may not run on h2, by the rule \"c: only on h3\"");
   CHECK(create(world, "c") == "h3");
 }
 
@@ -98,9 +100,7 @@ TEST_CASE("stop: a move that has not begun is called off, and the guest has time
 
 TEST_CASE("stop: `nemuri migrate` is refused meanwhile, because a loss would start the VM again") {
   World world = small_hosts(2);
-  const auto may_move = [&] {
-    return destination_of(world.now(), world.reconciler(), "a", {"h2"}).ok();
-  };
+  const auto may_move = [&] { return requests::decide(world, api::Migrate{{}, "a", {"h2"}}).ok(); };
   CHECK(may_move());
   world.give(input::StopAsked{vm_id("a")});
   CHECK_FALSE(may_move());
@@ -178,18 +178,20 @@ TEST_CASE("stop: another domain with the UUID of a VM does not take its place") 
   world.run(100ms);  // h1 answers that it still runs the VM
   world.give(junk);
   world.run(100ms);
-  CHECK(vm_to_stop(world.pool(), "a").error().detail.starts_with("it runs on h1 and on h2"));
+  CHECK(requests::decide(world, api::Stop{{}, "a"})
+            .error()
+            .detail.starts_with("it runs on h1 and on h2"));
 }
 
 TEST_CASE("stop: a VM that is named like the UUID of another: neither is stopped by this word") {
   World world = small_hosts(2);
   const std::string word = vm_id("a").text();
-  REQUIRE(vm_to_stop(world.pool(), word).ok());
+  REQUIRE(requests::decide(world, api::Stop{{}, word}).ok());
   const ports::DomainStatus junk{
       .vm = vm_id("junk"), .state = ports::DomainState::running, .name = word};
   world.give(input::StatusRead{{"h2"}, junk.vm, junk});
-  REQUIRE_FALSE(vm_to_stop(world.pool(), word).ok());
-  CHECK(vm_to_stop(world.pool(), word).error().detail.ends_with(junk.vm.text()));
+  REQUIRE_FALSE(requests::decide(world, api::Stop{{}, word}).ok());
+  CHECK(requests::decide(world, api::Stop{{}, word}).error().detail.ends_with(junk.vm.text()));
 }
 
 TEST_CASE("maintenance: VMs that belong together go to a host with room for all of them") {
@@ -222,7 +224,7 @@ TEST_CASE(
   world.sim().lose(vm);
   world.sim().set_state(host, vm, ports::DomainState::paused_postcopy_failed, true);
   world.run(30s);
-  const Json listed = status_of(world.now(), world.reconciler())["shut_off"];
+  const Json listed = to_json(status_of(world.now(), world.reconciler()))["shut_off"];
   REQUIRE(listed.size() == 1);
   CHECK(listed[0]["name"] == "a");
   CHECK(listed[0].value("why_not", "").starts_with("h1 has a copy of it"));
@@ -232,8 +234,9 @@ namespace {
 
 /// What the status and `nemuri explain` say about `c`. Both must agree.
 std::string c_waits(const World& world) {
-  const std::string why = status_of(world.now(), world.reconciler())["shut_off"][0]["waits"]["why"];
-  CHECK(explanation_of(world.now(), world.reconciler(), "c").value()["lines"][0]["why"] == why);
+  const std::string why =
+      to_json(status_of(world.now(), world.reconciler()))["shut_off"][0]["waits"]["why"];
+  CHECK(explanation_of(world.now(), world.reconciler(), "c").value().lines.at(0).why == why);
   return why;
 }
 
@@ -290,7 +293,7 @@ TEST_CASE("create: the status shows the new VM while its host boots") {
   World world = small_hosts(2);
   world.fail("h2", FaultKind::wake_never);
   REQUIRE(create(world, "c") == "h2");
-  const Json vm = status_of(world.now(), world.reconciler())["shut_off"][0];
+  const Json vm = to_json(status_of(world.now(), world.reconciler()))["shut_off"][0];
   CHECK(vm["name"] == "c");
   CHECK(vm["waits"]["why"] == "waits until h2 is awake");
 }
@@ -301,6 +304,6 @@ TEST_CASE("migrate: says that it waits for its target's boot") {
   world.give(input::MoveAsked{vm_id("a"), {"h2"}});
   world.run(5s);
   CHECK(to_text(world.changes("a").back().reason) == "waits until h2 is awake");
-  const Json status = status_of(world.now(), world.reconciler(), {}, {vm_id("a")});
-  CHECK(status["vms"][0]["waits"]["why"] == "waits until h2 is awake");
+  CHECK(vm_status(world.now(), world.reconciler(), vm_id("a")).waits.value().why ==
+        "waits until h2 is awake");
 }

@@ -140,76 +140,6 @@ class Usage(unittest.TestCase):
             self.assertIn("is `nemuri run` running?", done.stderr)
 
 
-class Waiting(unittest.TestCase):
-    """These tests play the controller, because no real VM or host fails at just the right moment."""
-
-    def play(self, words, *connections):
-        """Sends one list of lines on each connection of the command. Returns its exit code and output."""
-        with tempfile.TemporaryDirectory(prefix="nm-") as folder, socket.socket(socket.AF_UNIX) as server:
-            server.bind(f"{folder}/s.commands")
-            os.symlink("s.commands", f"{folder}/s")
-            server.listen()
-            server.settimeout(60)
-            with subprocess.Popen([NEMURI, *words, "--socket", f"{folder}/s"],
-                                  stdout=subprocess.PIPE, text=True) as command:
-                try:
-                    for lines in connections:
-                        client = self.enterContext(server.accept()[0])
-                        client.sendall("".join(json.dumps(line) + "\n" for line in lines).encode())
-                    return command.wait(60), command.stdout.read()
-                finally:
-                    command.kill()
-
-    def exit_code(self, words, **last):
-        change = {"type": "change", "actor": "vm", "id": "1", "name": "a", "host": "h2", "from": "moving",
-                  "reason": {"code": "", "text": "", "detail": ""}, **last}
-        return self.play(words, [{"type": words[0], "id": "1", "host": "h1", "to": "h2"}, change])[0]
-
-    def test_status_shows_io_in_short_figures(self):
-        io = {"net_in": 999, "net_out": 999_600, "disk_read": 9_960, "disk_write": 10**15}
-        _, said = self.play(["status"], [{"type": "status", "hosts": [], "migrations": [],
-                                          "vms": [{"name": "a", "io_bytes_per_s": io}, {"name": "b"}]}])
-        self.assertRegex(said, r"\na .* 999/1\.0M +10k/1\.0P *\nb .*MiB +- +- *\n")
-
-    def test_maintenance_waits_for_a_host_that_seems_empty_but_cannot_be_asked(self):
-        answers = [[{"type": "status", "vms": [], "hosts": [{"name": "h1", "state": "awake", "libvirt": link}]}]
-                   for link in ("connecting", "connected", "connected")]
-        code, said = self.play(["maintenance", "h1"], [{"type": "maintenance"}], *answers)
-        self.assertEqual(code, 0)
-        self.assertRegex(said, "libvirt on h1 does not answer\nno VM runs on h1")
-
-    def test_maintenance_fails_if_a_vm_is_lost_on_the_way(self):
-        def exit_code(*states):
-            hosts = [{"name": "h1", "state": "awake", "libvirt": "connected"}]
-            answers = [[{"type": "status", "hosts": hosts, "vms": [{"id": "1", "name": "a", **vm}] if vm else []}]
-                       for vm in (*states, states[-1])]
-            return self.play(["maintenance", "h1"], [{"type": "maintenance"}], *answers)[0]
-
-        moving = {"host": "h1", "state": "moving"}
-        self.assertEqual(exit_code(moving, None), 1)
-        self.assertEqual(exit_code(moving, {"host": "h2", "state": "running"}), 0)
-        self.assertEqual(exit_code({"host": "h1", "state": "unmanaged"}, None), 0)  # its owner shut it down
-
-    def test_pause_waits_for_snapshots_and_a_blind_controller_and_fails_if_the_pause_ends(self):
-        def waits(*states):
-            return self.play(["pool", "pause", "--wait"], [{"state": "leading"}], [{"type": "pause"}],
-                             *([state] for state in states))
-
-        code, said = waits({"state": "not_leading", "why": "no Redis"}, {"state": "paused", "restores": [{"name": "a"}]},
-                           {"state": "paused"})
-        self.assertEqual(code, 0)
-        self.assertRegex(said, "(?s)no Redis.*snapshots of a\nno migration runs\n$")
-        self.assertEqual(waits({"state": "leading"})[0], 1)
-
-    def test_migrate_fails_if_the_vm_ends_on_its_target(self):
-        self.assertEqual(self.exit_code(["migrate", "a", "h2"], to="running"), 0)
-        self.assertEqual(self.exit_code(["migrate", "a", "h2"], to="gone"), 1)
-
-    def test_stop_fails_if_the_host_falls_silent(self):
-        self.assertEqual(self.exit_code(["stop", "a"], host="h1", to="gone"), 0)
-        self.assertEqual(self.exit_code(["stop", "a"], actor="host", id="h1", name="h1", to="unreachable"), 1)
-
-
 class WithController(unittest.TestCase):
     def setUp(self):
         self.folder = tempfile.mkdtemp(prefix="nemuri-cli-test.")
@@ -316,7 +246,7 @@ class Controller(WithController):
             for busy_ms in range(6000, 60001, 6000):  # 50 W, and 100 W more under full load
                 out.write(f"{now},s1,{busy_ms // 10},3000,0,0,0,0,0,0,60000,60000,{busy_ms},0\n")
         line = json.loads(nemuri("calibrate", "s1", "--json", "--config", self.config).stdout)
-        self.assertEqual((round(line["idle_w"]), round(line["full_w"])), (50, 150))
+        self.assertEqual((round(line["idle_mw"] / 1000), round(line["full_mw"] / 1000)), (50, 150))
 
     def test_people_are_told_by_their_own_command(self):
         got = f"{self.folder}/alerts"
@@ -481,11 +411,46 @@ class Controller(WithController):
         deep = '{"op":"tail","since_ms":' + "[" * 400_000 + "]" * 400_000 + ',"a":1}'
         with socket.socket(socket.AF_UNIX) as client, client.makefile() as answers:
             client.connect(f"{self.socket}.commands")
-            client.sendall(f'{json.dumps({"op": "status", "xml": "x" * 200_000})}\n{deep}\n'.encode())
+            client.sendall(f'{json.dumps({"op": "place", "xml": "x" * 200_000})}\n{deep}\n'.encode())
             lines = (json.loads(line) for line in answers)
             first, second = itertools.islice((line for line in lines if line.get("type") != "change"), 2)
-        self.assertEqual(first["state"], "leading")
+        self.assertIn("must be the definition of a VM", first["error"])
         self.assertIn("too many keys or levels", second["error"])
+
+    def test_a_client_of_another_version_gets_one_sentence(self):
+        self.start()
+        for op in ("status", "tail"):
+            with socket.socket(socket.AF_UNIX) as client, client.makefile() as answers:
+                client.connect(self.socket)
+                client.sendall(json.dumps({"op": op, "version": 99, "new_key": 1}).encode() + b"\n")
+                self.assertRegex(next(line for line in answers if '"error"' in line), "version 99 .* restart the controller")
+
+    def printed(self, status, *words):
+        """What a command prints if the controller answers with this status."""
+        with tempfile.TemporaryDirectory(prefix="nm-") as folder, socket.socket(socket.AF_UNIX) as server:
+            server.bind(f"{folder}/s")
+            server.listen()
+            server.settimeout(60)
+            with subprocess.Popen([NEMURI, *words, "--socket", f"{folder}/s"], stdout=subprocess.PIPE, text=True) as command, \
+                    server.accept()[0] as client:
+                client.sendall(json.dumps(status).encode() + b"\n")
+                return command.communicate(timeout=60)[0]
+
+    def test_the_status_of_2000_vms_fits_a_terminal_and_wide_has_the_rest(self):
+        self.start()
+        status = self.status()
+        status["vms"] = [{"id": f"00000000-0000-0000-0000-{n:012}", "name": f"database-replica-{n}", "host": "wh1", "state": "running",
+                          "for_ms": 10**9, "vcpus": 1, "max_memory_kib": 1 << 27, "cpu_wait_mcores": 0, "notable": n >= 1970}
+                         for n in range(2000)]
+        status["vms"][0]["io_bytes_per_s"] = {"net_in": 999, "net_out": 999_600, "disk_read": 9_960, "disk_write": 10**15}
+        status["vms"][-1].update(target="s1", waits={"why": "word " * 16 + "`nemuri recover database-replica-1999`"})
+        short = self.printed(status, "status")
+        self.assertLessEqual(max(map(len, short.splitlines())), 100, short)
+        self.assertLessEqual(short.count("\n"), 40)
+        self.assertRegex(short, "(?s)VMs: 2000 running.*`nemuri recover database-replica-1999`.*\nand 10 more\n")
+        self.assertNotIn("-0.0", short)
+        self.assertEqual(self.printed(status, "vm", "list").count("\ndatabase-"), 2000)
+        self.assertRegex(self.printed(status, "status", "--wide"), r"replica-0 .* 999/1\.0M +10k/1\.0P\n.*MiB +- +-\n")
 
     def test_a_new_policy_waits_for_a_restart(self):
         process = self.start()

@@ -55,7 +55,7 @@ class Standby(WithServers):
         self.stop(self.start("a", state))
         self.add_standby()
         both = self.start("a", state), self.start("b", "standby")
-        self.until(lambda: "1 host has never reached its port" in self.nemuri("a", "status").stdout)
+        self.until(lambda: "1 host has never reached its port" in self.nemuri("a", "status", "--wide").stdout)
         self.all_reach_both("h1")
         return both
 
@@ -140,7 +140,7 @@ class Standby(WithServers):
         self.assertIn("standby needs this", self.succeeds(self.nemuri("a", "pool", "dry-run", "on")))
         self.stop(a)
         self.start("a", "leading")
-        self.until(lambda: "has newer settings; type there: nemuri standby add 127.0.0.2" in self.nemuri("a", "status").stdout)
+        self.until(lambda: "has newer settings; type there: `nemuri standby add 127.0.0.2" in self.nemuri("a", "status", "--wide").stdout)
 
 
 if __name__ == "__main__":

@@ -153,8 +153,13 @@ vms:
   - {name: b, on: h1, memory: 1GiB, load: [{at: 0s, cpu: 90%}]})"));
   experiments::Simulation run{scenario, {.journal = false}};
   const actors::EnergyAccounts accounts{{}};
-  tools::daemon::Requests requests{run.loop(), run.controller(), accounts, [](actors::Json&) {},
-                                   "/proc/no-file-for-pauses"};
+  auto& models = run.models();
+  recover::Service recover{run.loop(),
+                           run.controller(),
+                           {models.hypervisor(), models.wake(), models.commands(), models.store()},
+                           "/proc/no-folder"};
+  tools::daemon::Requests requests{run.loop(), run.controller(), accounts, recover,
+                                   [] { return actors::api::ControlPlane{}; }};
   std::istringstream lines{std::string{text}};
   std::string line;
   for (int i = 0; i < 10 && std::getline(lines, line); ++i) {

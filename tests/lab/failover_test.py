@@ -112,7 +112,7 @@ class Failover(PoolTest):
         self.ask(who["leader"], op="migrate", name="vm0", to=ROUTE[homes["vm0"]])
         time.sleep(dice.uniform(0, 5))
         maintained = number % 2 == 0
-        self.assertEqual(self.ask(who["leader"], op="maintenance", hosts=["h4"], on=maintained).get("type"), "maintenance")
+        self.assertEqual(self.ask(who["leader"], op="maintenance", hosts=["h4"], on=maintained).get("type"), "progress")
         began = time.monotonic()
         for words in [["partition", *nodes]] if kind == "cut" else [["node", node, kind] for node in nodes]:
             self.lab(*words)

@@ -142,7 +142,7 @@ class Places(ByHand):
                       "<os><type>hvm</type></os></domain>")
         self.virsh("h2", "define", path)
         until(lambda: self.seen(word), 60, "nemuri knows it")
-        status = run(NEMURI, "status", "--socket", self.controller.socket).stdout
+        status = run(NEMURI, "vm", "list", "--socket", self.controller.socket).stdout
         self.assertRegex(status, f"(?m)^{own} +h2")
         self.assertNotIn(word, status)
 

@@ -164,7 +164,7 @@ vm_still_runs() { [ "$(vm_pid)" = "$VM" ] && on srv1 "virsh domstate vm1 | grep 
 
 # The units are enabled, and in this state.
 units_are() { [ "$(on srv1 'systemctl is-enabled nemuri nemuri-agent; systemctl is-active nemuri nemuri-agent || true' | xargs)" = "enabled enabled $1 $1" ]; }
-shows() { on srv1 'nemuri status' | grep -E "$1"; }
+shows() { on srv1 'nemuri status --wide' | grep -E "$1"; }
 version() { on srv1 "dpkg-query -W -f '\${Version}' nemuri"; }
 
 adapt_agents() {
@@ -238,7 +238,7 @@ type_standby_page() (
   set -o pipefail
   eval "$(awk '/^```/ { inside = !inside; next } inside { print $0 " || exit 1" }' "$REPO/docs/standby.md")"
 )
-standby_shows() { on srv2 'nemuri status' | grep -E "$1"; }
+standby_shows() { on srv2 'nemuri status --wide' | grep -E "$1"; }
 
 check "two versions of the packages" make_packages
 check "lintian finds no error" lintian --allow-root --fail-on error "$SCRATCH"/first/*.deb

@@ -23,10 +23,10 @@ Seen with(bool Seen::* flag, Seen copy) {
   return copy;
 }
 
-Wishes keep(const char* host) {
+Options keep(const char* host) {
   return {.keep = HostId{host}};
 }
-const Wishes kGiveUp{.give_up = true}, kOnH3{.on = HostId{"h3"}};
+const Options kGiveUp{.give_up = true}, kOnH3{.on = HostId{"h3"}};
 
 const Change kLost = [](Picture& vm) { vm.interrupted = true; };
 const Change kThirdRan = [](Picture& vm) { vm.ran_elsewhere = true; };
@@ -45,7 +45,7 @@ struct Row {
   std::vector<Seen> copies;
   /// The steps; or "no: " and words of the refusal; or "ok: " and words of the answer.
   std::string expected;
-  Wishes wishes{};
+  Options options{};
   Change change{};
 };
 
@@ -64,7 +64,7 @@ void check(const std::vector<Row>& rows) {
     Picture vm{.name = "web", .copies = row.copies, .kept = Summary{"a"}, .kept_from = {"h1"}};
     vm.room = HostId{"free"};
     if (row.change) row.change(vm);
-    const Verdict verdict = judge(vm, row.wishes);
+    const Verdict verdict = judge(vm, row.options);
     INFO(std::string{row.situation}, ": ", verdict.why);
     const bool refuses = row.expected.starts_with("no: ");
     const bool only_words = refuses || row.expected.starts_with("ok: ");

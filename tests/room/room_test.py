@@ -176,7 +176,7 @@ class Room(unittest.TestCase):
     def test_7_the_vm_of_a_dead_host_waits_for_its_nfs_lock_and_starts(self):
         room("cut", "srv2")
         self.said(name="srv2", to="unreachable", text="check ")
-        self.assertRegex(on("srv1", "nemuri status"), r"(?m)^vm1 +srv2 ")
+        self.assertRegex(on("srv1", "nemuri vm list"), r"(?m)^vm1 +srv2 ")
         soon(lambda: {("unreachable", "srv2", "raised"), ("faulty", "srv2", "raised")} & set(self.alerts()), "an alert")
         report = on("srv1", "nemuri recover --yes srv2")
         print(report)

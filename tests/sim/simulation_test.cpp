@@ -83,7 +83,7 @@ TEST_CASE("simulation: status says which VM waits for CPU, and how much") {
   Simulation run{scenario};
   const auto waits_at = [&](Duration at) {
     run.run_until(Instant{at});
-    const actors::Json status = actors::status_of(Instant{at}, run.reconciler());
+    const actors::Json status = actors::to_json(actors::status_of(Instant{at}, run.reconciler()));
     std::vector<std::int64_t> waits;
     for (const char* list : {"hosts", "vms"})
       for (const actors::Json& one : status[list])

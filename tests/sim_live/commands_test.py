@@ -22,12 +22,12 @@ class Commands(WithSimulation):
     def test_status_shows_memory_and_a_move_that_waits_for_room_and_a_pause_waits_for_the_migration(self):
         self.start("--simulate", NO_ROOM, "--state-dir", self.state)
         first = self.tail().wait(LIMIT, actor="vm", to="moving")["name"]
-        status = self.typed("status").stdout
+        status = self.typed("status", "--wide").stdout
         self.assertRegex(status, r"\nhot .* 2\.0/4\.0 +2 .*\nfull .* 2\.0/2\.0 +2 ")
         self.assertRegex(status, r"\n(mail|web) +hot +running .* full +room on full; other VMs must leave")
         self.assertRegex(self.typed("pool", "pause", "--wait").stdout,
                          f"(?s)the migration of {first} from full to hot.*no migration runs\n$")
-        self.assertRegex(self.typed("host", "list").stdout, r"^HOST .*\nhot .* 3\.0/4\.0 .*\nfull .* 1\.0/2\.0 .*\n$")
+        self.assertRegex(self.typed("host", "list", "--wide").stdout, r"^HOST .*\nhot .* 3\.0/4\.0 .*\nfull .* 1\.0/2\.0 .*\n$")
         self.assertRegex(self.typed("vm", "list").stdout, f"(?s)^VM .*\n{first} +hot ")
         self.end()
 

@@ -120,9 +120,9 @@ class Live(WithSimulation):
         self.start("--simulate", self.long_day(), "--state-dir", self.state)
         self.tail().wait(LIMIT, to="leading")
         dice = random.Random(5)
-        keys = ["hosts", "vms", "all_empty", "since_ms", "op", "x", "xml", "name", "host", "to", "on", "time_ms", "longer", "at_once"]
+        keys = ["hosts", "wait", "all_empty", "since_ms", "op", "x", "xml", "name", "host", "to", "on", "time_ms", "operation", "at_once"]
         ops = ["status", "wake_test", "vm", "create", "stop", "explain", "maintenance", "meters", "migrate", "pause", "place",
-               "sleep", "start", "want"]
+               "sleep", "start", "wake", "progress", "recover", "repair"]
         odd = [{"op": dice.choice(ops),
                 **{key: anything(dice) for key in dice.sample(keys, dice.randrange(4))}}
                for _ in range(1000)]

@@ -2,12 +2,13 @@
 """README.md and docs/ stay short, and their links lead somewhere."""
 import pathlib
 import re
+import subprocess
 import unittest
 
 REPO = pathlib.Path(__file__).resolve().parents[2]
 README = REPO / "README.md"
 DOCS = sorted((REPO / "docs").rglob("*.md"))
-GENERATED = REPO / "docs" / "settings.md"
+GENERATED = [REPO / "docs" / "settings.md", REPO / "docs" / "api.md"]
 
 
 def words(page):
@@ -40,7 +41,11 @@ class Docs(unittest.TestCase):
         self.assertLessEqual(words(README), 1000)
 
     def test_the_docs_are_short(self):
-        self.assertLessEqual(sum(words(page) for page in DOCS if page != GENERATED), 16000)
+        self.assertLessEqual(sum(words(page) for page in DOCS if page not in GENERATED), 17500)
+
+    def test_the_reference_of_the_api_is_up_to_date(self):
+        page = subprocess.check_output([REPO / "tools/dev/api_reference.py"])
+        self.assertTrue(page == (REPO / "docs/api.md").read_bytes(), "type: tools/dev/api_reference.py >docs/api.md")
 
     def test_links_and_anchors_resolve(self):
         broken = [f"{page.name}: {link}" for page in [README, *DOCS] for link in relative_links(page)

@@ -24,7 +24,7 @@ bool print_line(const TailOptions& options, const std::string& text);
 
 struct StatusOptions {
   std::string socket, name;
-  bool json = false, power = false, meters = false;
+  bool json = false, power = false, meters = false, wide = false;
 };
 int status(const StatusOptions& options);
 int list_hosts(const StatusOptions& options);
@@ -43,43 +43,6 @@ struct EnergyOptions {
 int print_energy(const EnergyOptions& options);
 int write_report(const EnergyOptions& options);
 int calibrate(const EnergyOptions& options);
-
-struct TestOptions {
-  std::string socket;
-  std::vector<std::string> hosts;
-  bool all_empty = false;
-};
-int test_power(const TestOptions& options);
-
-/// The time until the next local time `clock`, such as 18:00. None: `clock` is not HH:MM.
-std::optional<std::chrono::seconds> time_until(const std::string& clock);
-
-struct HostOptions {
-  std::string socket;
-  std::vector<std::string> hosts;
-  std::int64_t for_ms = 0;  ///< 0: until it is ended
-  bool end = false, no_wait = false;
-};
-int maintain(const HostOptions& options);
-int let_sleep(const HostOptions& options);
-
-struct PauseOptions {
-  std::string socket;
-  std::int64_t for_ms = 0;  ///< 0: until it is ended
-  bool wait = false;
-};
-int pause_pool(const PauseOptions& options);
-int resume_pool(const PauseOptions& options);
-
-struct VmOptions {
-  std::string socket{}, vm{}, host{}, file{};
-  bool now = false, no_wait = false, json = false;
-};
-int create(const VmOptions& options);
-int place(const VmOptions& options);
-int migrate(const VmOptions& options);
-int start(const VmOptions& options);
-int stop(const VmOptions& options);
 
 struct DoctorOptions {
   std::string config = kConfigFile;

@@ -2,7 +2,6 @@
 // do.
 
 #include <algorithm>
-#include <nlohmann/json.hpp>
 
 #include "actors/host/power_profile.h"
 #include "drivers/config/members.h"
@@ -49,13 +48,13 @@ reactor::Result<doctor::Subjects> read_subjects(const std::vector<std::string>& 
 }
 
 void add_last_errors(const Loaded& config, std::vector<Row>& rows) {
-  const auto status = ask(config.drivers.tail_socket(), {{"op", "status"}});
+  const auto status = ask(config.drivers.tail_socket(), api::GetStatus{});
   if (!status.ok()) return;
-  std::map<std::string, std::string> errors;  // by UUID
-  for (const actors::Json& vm : status.value().value("vms", actors::Json::array()))
-    if (vm.contains("last_error")) errors[vm.value("id", "")] = vm.value("last_error", "");
+  std::map<actors::VmId, std::optional<std::string>> errors;
+  for (const api::VmStatus& vm : status.value().vms)
+    errors[vm.id] = vm.last_error;
   for (Row& row : rows)
-    if (errors.contains(row.vm.text())) row.last_error = errors.at(row.vm.text());
+    row.last_error = errors[row.vm];
 }
 
 std::vector<std::string> advice_on_setup(const Loaded& config) {
@@ -81,12 +80,11 @@ std::vector<std::string> advice_on_setup(const Loaded& config) {
 
 // The pool still works with these faults, but it would not survive the next one.
 void add_advice_on_failover(const Loaded& config, std::vector<std::string>& out) {
-  const auto answer = ask(config.drivers.tail_socket(), {{"op", "status"}});
-  const actors::Json status = answer.ok() ? answer.value() : actors::Json::object();
-  for (const actors::Json& one : status.value("controllers", actors::Json::array()))
-    if (!one.value("ready", true))
-      out.push_back("The controller at " + one.value("address", "") +
-                    " is not ready to take over\n  fix: " + one.value("why", ""));
+  if (const auto plane = ask(config.drivers.tail_socket(), api::GetControllers{}); plane.ok())
+    for (const api::ControllerStatus& one : plane.value().controllers)
+      if (!one.ready)
+        out.push_back("The controller at " + one.address +
+                      " is not ready to take over\n  fix: " + one.why);
   const auto redis = drivers::redis::endpoint_of(config.drivers, config.settings.pool);
   if (!redis.ok()) return;
   if (const auto failing = failing_sentinels(redis.value()); !failing.empty())

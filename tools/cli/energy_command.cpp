@@ -10,7 +10,6 @@
 #include <functional>
 #include <map>
 #include <memory>
-#include <nlohmann/json.hpp>
 
 #include "actors/base/json.h"
 #include "actors/base/text.h"
@@ -18,7 +17,7 @@
 #include "tools/base/load_config.h"
 #include "tools/base/wall_clock.h"
 #include "tools/cli/commands.h"
-#include "tools/cli/line_text.h"
+#include "tools/cli/json_output.h"
 #include "tools/cli/pool_report.h"
 #include "tools/daemon/dry_run.h"
 #include "tools/daemon/power_fit.h"
@@ -27,7 +26,7 @@
 
 namespace tools::cli {
 
-using actors::Json;
+using actors::age_text;
 using actors::ports::Joules;
 
 namespace {
@@ -77,7 +76,7 @@ void print_dry_run(const experiments::Savings& savings, const drivers::EnergySet
   fmt::print(
       "This is a dry run since {:%Y-%m-%d %H:%M}. If nemuri had acted for the {} that it "
       "watched:\n",
-      fmt::localtime(savings.since.count() / 1'000), age_text(savings.covered.count()));
+      fmt::localtime(savings.since.count() / 1'000), age_text(savings.covered));
   print_row("all hosts awake", savings.all_awake_j, settings);
   print_row("would have used", savings.used_j, settings);
   print_row("would have saved", savings.saved_j(), settings,
@@ -123,25 +122,23 @@ void print_vms(const std::map<std::string, Joules>& vms, const drivers::EnergySe
   fmt::print("The current hour is added when it ends.\n");
 }
 
-Json to_json(const Joules& joules) {
-  Json out{{"used_j", joules.total()},
-           {"all_awake_j", joules.all_awake},
-           {"ideal_j", joules.ideal},
-           {"covered_s", joules.covered_ms / 1'000},
-           {"metered_s", joules.metered_ms / 1'000}};
+EnergyUse use_of(const Joules& joules) {
+  EnergyUse out{joules.total(), joules.all_awake, joules.ideal, joules.covered_ms / 1'000,
+                joules.metered_ms / 1'000};
   for (std::size_t i = 0; i < actors::kCauses; ++i)
-    out["causes_j"][std::string{names(actors::Cause{})[i]}] = joules.used[i];
+    out.causes_j.emplace(names(actors::Cause{})[i], joules.used[i]);
   return out;
 }
 
-void print_json(const Use& use, const Use& vms, const Json& dry_run) {
-  Json out = to_json(use.pool);
-  if (!dry_run.is_null()) out["dry_run"] = dry_run;
+void print_json(const Use& use, const Use& vms, const std::optional<experiments::Savings>& savings,
+                const drivers::EnergySettings& settings) {
+  EnergyReport out{use_of(use.pool)};
+  if (savings) out.dry_run = daemon::savings_view(*savings, settings);
   for (const auto& [host, joules] : use.hosts)
-    out["hosts"][host] = to_json(joules);
+    out.hosts[host] = use_of(joules);
   for (const auto& [vm, joules] : vms.hosts)
-    out["vms_j"][vm] = joules.total();
-  fmt::print("{}\n", actors::print_json(out));
+    out.vms_j[vm] = joules.total();
+  print_answer(out);
 }
 
 void print_csv(const std::map<std::string, Joules>& hosts) {
@@ -165,15 +162,15 @@ void print_table(const std::string& by, const Use& use, const Use& vms,
   fmt::print(
       "Recorded: {} for each host. Of this time, watt meters measured {} %, and {} % is "
       "estimated.\n",
-      age_text(use.pool.covered_ms / std::ssize(use.hosts)), metered, kPercent - metered);
+      age_text(reactor::Duration{use.pool.covered_ms} / std::ssize(use.hosts)), metered,
+      kPercent - metered);
 }
 
 int print_power_line(const std::string& host, const daemon::PowerLine& line) {
-  Json out{{"host", host}, {"idle_w", line.idle}, {"full_w", line.full}};
-  if (line.asleep) out["asleep_w"] = *line.asleep;
-  out.update({{"error_w", line.error}, {"minutes", line.minutes}});
-  fmt::print("{}\n", actors::print_json(out));
-  return 0;
+  const auto mw = [](double watts) { return std::lround(watts * 1'000); };
+  Calibration out{host, mw(line.idle), mw(line.full), mw(line.error), line.minutes};
+  if (line.asleep) out.asleep_mw = mw(*line.asleep);
+  return print_answer(out);
 }
 
 int no_figures(const char* command, const std::string& folder) {
@@ -207,7 +204,7 @@ int print_energy(const EnergyOptions& options) {
   if (by_vm && vms.hosts.empty())
     return fail("energy", "no figures of VMs yet; they are written at the end of each hour");
   if (options.json)
-    print_json(use, vms, savings ? daemon::savings_view(*savings, config->drivers.energy) : Json{});
+    print_json(use, vms, savings, config->drivers.energy);
   else if (options.csv)
     print_csv(by_vm ? vms.hosts : use.hosts);
   else

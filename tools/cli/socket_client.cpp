@@ -7,7 +7,6 @@
 #include <array>
 #include <cerrno>
 #include <cstring>
-#include <nlohmann/json.hpp>
 #include <utility>
 
 #include "actors/base/json.h"
@@ -76,38 +75,20 @@ Result<std::optional<std::string>> SocketClient::read_line() {
   }
 }
 
-Result<actors::Json> SocketClient::ask(const actors::Json& question,
-                                       std::vector<actors::Json>* before) {
-  const std::string request = actors::print_json(question);
-  if (actors::parse_json(request) != question)
-    return Error{Errc::malformed, "the name or the file is not valid UTF-8; convert it with iconv"};
+// A client that was slow to send its first request also gets the tail.
+Result<std::string> SocketClient::exchange(const std::string& request) {
   if (const auto sent = send_line(request); !sent.ok()) return sent.error();
   while (true) {
     const auto line = read_line();
     if (!line.ok()) return line.error();
-    actors::Json answer = actors::parse_json(line.value().value_or(""));
-    if (!answer.is_object()) return Error{Errc::unreachable, "the controller gave no answer"};
-    const std::string type = answer.value("type", "");
-    if (type == "error") return Error{Errc::refused, answer.value("error", "")};
-    if (type != "change" && type != "lost") return answer;
-    if (type == "change" && before) before->push_back(std::move(answer));
+    if (!line.value())
+      return Error{Errc::unreachable, "the controller has ended, or has too many clients"};
+    const actors::ParsedJson json{*line.value()};
+    const std::string type = api::type_of(json.tree());
+    if (api::Refusal no; type == api::Refusal::kKind && from_json(json.tree(), no))
+      return Error{no.temporary ? Errc::busy : Errc::refused, no.error};
+    if (type != api::TailLine::kKind && type != api::LostLines::kKind) return *line.value();
   }
-}
-
-Result<actors::Json> ask(const std::string& socket, const actors::Json& question) {
-  auto connected = SocketClient::connect(socket);
-  if (!connected.ok()) return connected.error();
-  return std::move(connected).value().ask(question);
-}
-
-Result<SocketClient> open_tail(const std::string& socket, std::int64_t since_ms) {
-  auto connected = SocketClient::connect(socket);
-  if (!connected.ok()) return connected;
-  SocketClient client = std::move(connected).value();
-  const actors::Json request{{"op", "tail"}, {"since_ms", since_ms}};
-  if (const auto sent = client.send_line(actors::print_json(request)); !sent.ok())
-    return sent.error();
-  return client;
 }
 
 std::string command_socket(const std::string& tail_socket) {

@@ -1,4 +1,4 @@
-// The client of the tail socket, for commands. It sends a request and reads lines of JSON. Blocks.
+// The client of the controller's sockets. Blocks.
 #pragma once
 
 #include <chrono>
@@ -7,9 +7,10 @@
 #include <string>
 #include <vector>
 
-#include "actors/base/json_text.h"
+#include "actors/api/requests.h"
 #include "reactor/fd.h"
 #include "reactor/result.h"
+#include "tools/base/command.h"
 
 namespace tools::cli {
 
@@ -21,26 +22,35 @@ class SocketClient {
                                                std::chrono::seconds timeout = {});
 
   reactor::Result<reactor::Unit> send_line(const std::string& line);
-  /// Sends a request and reads its answer. `before` gets the lines of the tail that come first.
-  /// They include those of a command's own turn. Errors: the same as for the function ask() below.
-  reactor::Result<actors::Json> ask(const actors::Json& question,
-                                    std::vector<actors::Json>* before = nullptr);
+  /// Errors: unreachable; refused or busy, with the controller's reason; malformed.
+  template <class Request>
+  reactor::Result<typename Request::Answer> ask(const Request& request) {
+    const auto line = exchange(api::request_line(request));
+    if (!line.ok()) return line.error();
+    typename Request::Answer out;
+    if (actors::from_json_text(line.value(), out)) return out;
+    return reactor::Error{reactor::Errc::malformed,
+                          "the controller's answer does not parse; restart it after an upgrade"};
+  }
   /// Reads the next line, without its newline. None: the other side closed. Errors: unreachable.
   reactor::Result<std::optional<std::string>> read_line();
 
  private:
   explicit SocketClient(int fd) : socket_(fd) {}
+  reactor::Result<std::string> exchange(const std::string& request);
 
   reactor::Fd socket_;
   std::string buffer_;
 };
 
-/// Connects, sends one request and returns the answer. Errors: unreachable,
-/// refused (with the controller's reason), malformed (the request is not UTF-8).
-reactor::Result<actors::Json> ask(const std::string& socket, const actors::Json& question);
-
-/// Begins to read the tail, with the lines of the last `since_ms`. Errors: as connect().
-reactor::Result<SocketClient> open_tail(const std::string& socket, std::int64_t since_ms = 0);
+/// Connects, sends one request and returns the answer. Errors: those of SocketClient.
+template <class Request>
+reactor::Result<typename Request::Answer> ask(const std::string& socket, const Request& request,
+                                              std::chrono::seconds timeout = {}) {
+  auto connected = SocketClient::connect(socket, timeout);
+  if (!connected.ok()) return connected.error();
+  return std::move(connected).value().ask(request);
+}
 
 /// The path of the socket for commands, which is next to the tail socket.
 std::string command_socket(const std::string& tail_socket);

@@ -1,291 +1,284 @@
 // nemuri status and nemuri explain: what a running controller knows now.
 #include <fmt/format.h>
 
-#include <algorithm>
-#include <cstdio>
-#include <memory>
-#include <nlohmann/json.hpp>
-
-#include "actors/base/json.h"
-#include "actors/base/text.h"
 #include "tools/cli/commands.h"
-#include "tools/cli/line_text.h"
+#include "tools/cli/json_output.h"
 #include "tools/cli/socket_client.h"
+#include "tools/cli/text_table.h"
 
 namespace tools::cli {
 
-using actors::Json;
+using actors::age_text;
 
 namespace {
 
-std::string cores(const Json& in, const char* key) {
-  if (!in.contains(key)) return "-";
-  return fmt::format("{:.2f}", in[key].get<double>() / 1000);
+constexpr std::size_t kMaxVmRows = 20;  // of each table in the short status
+
+std::string word_of(auto value) {
+  return std::string{actors::name_of(value)};
+}
+
+std::string cores(std::optional<actors::Mcores> cpu) {
+  return cpu ? fmt::format("{:.2f}", static_cast<double>(cpu->count) / 1000) : "-";
+}
+
+std::string percent(std::optional<std::int64_t> pct) {
+  return pct ? fmt::format("{}%", *pct) : "-";
+}
+
+std::string time_of(std::optional<reactor::Duration> time) {
+  return time ? age_text(*time) : "-";
 }
 
 // The memory that counts as used, and how much the host admits: "5.0/15.5".
-std::string memory_column(const Json& host) {
-  constexpr double kKibPerGib = 1 << 20;
-  const double max = host.value("memory_limit_kib", 0.0) / kKibPerGib;
-  if (max == 0) return "-";
-  const int decimals = max < 100 ? 1 : 0;
-  return fmt::format("{:.{}f}/{:.{}f}", host.value("memory_used_kib", 0.0) / kKibPerGib, decimals,
-                     max, decimals);
+std::string memory_column(const api::HostStatus& host) {
+  const auto gib = [](actors::Kib memory) { return static_cast<double>(memory.count) / (1 << 20); };
+  if (host.memory_limit == actors::Kib{}) return "-";
+  return fmt::format("{0:.{2}f}/{1:.{2}f}", gib(host.memory_used), gib(host.memory_limit),
+                     gib(host.memory_limit) < 100 ? 1 : 0);
 }
 
 // At most four characters: 999, 1.2k, 34M.
-std::string short_bytes(double bytes) {
+std::string short_bytes(std::int64_t count) {
   constexpr std::array kPrefixes{"", "k", "M", "G", "T", "P"};
+  auto bytes = static_cast<double>(count);
   std::size_t prefix = 0;
   for (; bytes >= 999.5 && prefix + 1 < kPrefixes.size(); ++prefix)
     bytes /= 1'000;
   return fmt::format("{:.{}f}{}", bytes, prefix > 0 && bytes < 9.95 ? 1 : 0, kPrefixes[prefix]);
 }
 
-constexpr auto kIoHeading = "NET IN/OUT  DISK R/W";
-
-std::string io_columns(const Json& in) {
-  const auto io = in.find("io_bytes_per_s");
-  const auto both = [&](const char* first, const char* second) -> std::string {
-    if (io == in.end()) return "-";
-    return short_bytes(io->value(first, 0.0)) + '/' + short_bytes(io->value(second, 0.0));
-  };
-  return fmt::format("{:>10} {:>9}", both("net_in", "net_out"), both("disk_read", "disk_write"));
+std::string net_column(const api::Usage& use) {
+  return use.io ? short_bytes(use.io->net_in) + '/' + short_bytes(use.io->net_out) : "-";
 }
 
-std::string reason_text(const Json& wait) {
-  if (wait.is_string()) return wait.get<std::string>();
-  std::string out = wait.value("why", "");
-  if (wait.contains("clears_in_ms"))
-    out += fmt::format(" ({} to go)", age_text(wait["clears_in_ms"].get<std::int64_t>()));
-  return out;
+std::string disk_column(const api::Usage& use) {
+  return use.io ? short_bytes(use.io->disk_read) + '/' + short_bytes(use.io->disk_write) : "-";
 }
 
-// Every VM waits a little for a core, even on an idle host. So small figures are not shown.
-std::string waits(const Json& in) {
-  constexpr std::int64_t kMinMcores = 50;
-  std::string out = in.contains("waits") ? reason_text(in["waits"]) : "";
-  if (in.value("cpu_wait_mcores", std::int64_t{0}) < kMinMcores) return out;
-  return cores(in, "cpu_wait_mcores") + " more cores" + (out.empty() ? "" : "; " + out);
+std::string wait_text(const api::Wait& wait) {
+  return wait.why + (wait.clears_in ? " (" + age_text(*wait.clears_in) + " to go)" : "");
 }
 
-void print_hosts(const Json& status) {
-  const Json& hosts = status["hosts"];
-  const bool roles = std::ranges::any_of(hosts, [](const Json& h) { return h.contains("role"); });
-  const int wide = roles ? 11 : 0;
-  fmt::print("{:<14}{:<{}}{:<13}{:>8}  {:>11} {:>5} {:>11} {:>4}  {}  {:<20}{}\n", "HOST",
-             roles ? "ROLE" : "", wide, "STATE", "SINCE", "CORES", "LOAD", "MEMORY GiB", "VMS",
-             kIoHeading, "TICKETS", "WAITS FOR");
-  for (const Json& host : hosts) {
-    const std::string load =
-        host.contains("load_pct") ? fmt::format("{}%", host["load_pct"].get<std::int64_t>()) : "-";
-    std::string admission;
-    if (host.contains("admission"))
-      admission = fmt::format("{}/{} out, {} wait", host["admission"]["tickets_out"].get<int>(),
-                              host["admission"]["tickets"].get<int>(),
-                              host["admission"]["waiting"].get<int>());
-    fmt::print("{:<13} {:<{}}{:<13}{:>8}  {:>5}/{:>5} {:>5} {:>11} {:>4}  {}  {:<20}{}\n",
-               host.value("name", ""), host.value("role", ""), wide, host.value("state", ""),
-               age_text(host.value("for_ms", std::int64_t{0})), cores(host, "cpu_mcores"),
-               cores(host, "capacity_mcores"), load, memory_column(host), host.value("vms", 0),
-               io_columns(host), admission, waits(host));
+std::string waits_column(const api::Usage& use, const std::optional<api::Wait>& wait) {
+  std::string out = wait ? wait_text(*wait) : "";
+  if (use.cpu_wait < api::kNotableCpuWait) return out;
+  return cores(use.cpu_wait) + " more cores" + (out.empty() ? "" : "; " + out);
+}
+
+std::string sleep_column(const api::HostPower& power) {
+  if (!power.may_sleep) return power.duties ? "never sleeps: " + *power.duties : "never sleeps";
+  const std::string mode = "sleeps by " + word_of(power.sleep_mode) + ", ";
+  if (!power.woke_ago) return mode + "not tested yet";
+  const char* alarm = power.alarm_works == false ? ", its clock cannot wake it" : "";
+  return mode + "woke " + age_text(*power.woke_ago) + " ago" +
+         (power.wake_tested ? alarm : ", needs a new test");
+}
+
+class StatusPrinter {
+ public:
+  explicit StatusPrinter(bool wide) : wide_(wide), width_(wide ? kAnyWidth : kTerminalWidth) {}
+
+  void print(api::Status status) const {
+    paragraph(fmt::format("pool {}: {}{}{}", status.pool, name_of(status.state),
+                          status.why ? ": " + wait_text({*status.why, {}, status.clears_in}) : "",
+                          status.dry_run ? " (dry run)" : ""));
+    control_plane(status);
+    std::puts("");
+    print(HostList{status.hosts});
+    std::puts("");
+    VmList vms{std::move(status.vms), std::move(status.shut_off)};
+    wide_ ? print(vms) : notable_vms(std::move(vms));
+    for (const api::MigrationStatus& one : status.migrations)
+      paragraph(fmt::format("\nmigration {} of {}: {} -> {} (mode {}), {}{}: {}", one.id,
+                            actors::as_name(one.vm), one.source.text, one.target.text, one.mode,
+                            one.phase, one.age ? ", began " + age_text(*one.age) + " ago" : "",
+                            one.last));
+    for (const api::AlertStatus& one : status.alerts)
+      paragraph(fmt::format("\nALERT for {}: {} is {}: {}", age_text(one.age),
+                            actors::as_name(one.name), name_of(one.alert), one.text));
   }
-}
 
-std::string time_of(const Json& in, const char* key) {
-  return in.contains(key) ? age_text(in[key].get<std::int64_t>()) : "-";
-}
-
-std::string proof_of(const Json& power) {
-  if (!power.value("may_sleep", false))
-    return power.contains("duties") ? "never sleeps: " + power["duties"].get<std::string>()
-                                    : "never sleeps";
-  const std::string ago =
-      power.contains("woke_ms_ago") ? time_of(power, "woke_ms_ago") + " ago" : "";
-  const std::string mode = "sleeps by " + power.value("sleep_mode", "suspend") + ", ";
-  const char* alarm = power.value("alarm_works", true) ? "" : ", its clock cannot wake it";
-  if (power.value("wake_tested", false)) return mode + "woke " + ago + alarm;
-  return mode + (ago.empty() ? "not tested yet" : "woke " + ago + ", needs a new test");
-}
-
-void print_wakes(const std::string& name, const Json& in, const std::string& more) {
-  const std::string share =
-      in.contains("reliability_pct") ? fmt::format("{}%", in["reliability_pct"].get<int>()) : "-";
-  fmt::print("{:<18}{:>6}/{:<6}{:>6}{:>10}{:>10}  {}\n", name, in.value("woke", 0),
-             in.value("tried", 0), share, time_of(in, "p50_ms"), time_of(in, "p95_ms"), more);
-}
-
-// Prints a line for each host, and one for each of its wake methods that was tried.
-void print_power(const Json& status) {
-  fmt::print("{:<18}{:>6}/{:<6}{:>6}{:>10}{:>10}  {}\n", "HOST, METHOD", "WOKE", "TRIED", "LAST 32",
-             "P50", "P95", "STATE, WAKE TEST");
-  for (const Json& host : status["hosts"]) {
-    const Json& power = host["power"];
-    print_wakes(host.value("name", ""), power,
-                host.value("state", "") + ", " + proof_of(power) +
-                    (power.value("reserve", false) ? ", in the reserve" : ""));
-    for (const Json& method : power["wake_methods"])
-      print_wakes("  " + method.value("name", ""), method, "");
+  void print(const api::Controllers& answer) const {
+    paragraph(fmt::format("pool {}: {}: {}", answer.pool, word_of(answer.state), answer.why));
+    control_plane(answer);
   }
-}
 
-/// The width of a column: the longest name plus two spaces, but at least `min`.
-std::size_t column(const Json& list, std::size_t min) {
-  for (const Json& one : list)
-    min = std::max(min, shown_name(one).size() + 2);
-  return min;
-}
-
-void print_vms(const Json& status) {
-  const std::size_t wide = column(status["vms"], 20);
-  fmt::print("{:<{}}{:<14}{:<11}{:>8}  {:>6} {:>8}  {}  {:<14}{}\n", "VM", wide, "HOST", "STATE",
-             "SINCE", "CORES", "MEMORY", kIoHeading, "GOES TO", "WAITS FOR");
-  for (const Json& vm : status["vms"]) {
-    const std::string memory =
-        fmt::format("{} MiB", vm.value("max_memory_kib", std::int64_t{0}) / 1024);
-    fmt::print("{:<{}}{:<13} {:<11}{:>8}  {:>6} {:>8}  {}  {:<13} {}\n", shown_name(vm), wide,
-               vm.value("host", ""), vm.value("state", ""),
-               age_text(vm.value("for_ms", std::int64_t{0})), cores(vm, "cpu_mcores"), memory,
-               io_columns(vm), vm.value("target", ""), waits(vm));
+  void print(const HostList& list) const {
+    const bool roles = !list.hosts.empty() && list.hosts.front().role;
+    TextTable rows{{"HOST", roles ? "ROLE" : "", "STATE", ">SINCE", ">CORES", ">LOAD",
+                    ">MEMORY GiB", ">VMS", if_wide(">NET IN/OUT"), if_wide(">DISK R/W"),
+                    if_wide("TICKETS"), "WAITS FOR"}};
+    for (const api::HostStatus& host : list.hosts) {
+      const api::HostAdmission& tickets = host.admission;
+      rows.push_back(
+          {host.name.text, host.role ? word_of(*host.role) : "", word_of(host.state),
+           age_text(host.age), cores(host.cpu) + '/' + cores(host.capacity), percent(host.load_pct),
+           memory_column(host), std::to_string(host.vms), net_column(host), disk_column(host),
+           fmt::format("{}/{} out, {} wait", tickets.tickets_out, tickets.tickets, tickets.waiting),
+           waits_column(host, host.waits)});
+    }
+    table(rows);
   }
-}
 
-void print_shut_off(const Json& status) {
-  const Json vms = status.value("shut_off", Json::array());
-  if (vms.empty()) return;
-  const bool in_cloud = !status["hosts"].empty() && status["hosts"].front().contains("cloud");
-  fmt::print("\n{:<20}{:<14}TO START IT{}\n", "SHUT OFF", "HOST",
-             in_cloud ? "" : " (if you saved it to a file: virsh restore FILE)");
-  for (const Json& vm : vms)
-    fmt::print("{:<19} {:<13} {}\n", shown_name(vm), vm.value("host", ""),
-               vm.contains("waits")     ? reason_text(vm["waits"])
-               : vm.contains("why_not") ? "not now: " + vm.value("why_not", "")
-                                        : vm.value("start", ""));
-}
-
-void print_migrations(const Json& status) {
-  for (const Json& m : status["migrations"])
-    fmt::print("\nmigration {} of {}: {} -> {} (mode {}), {}{}: {}\n", m.value("id", ""),
-               actors::as_name(m.value("vm", "")), m.value("source", ""), m.value("target", ""),
-               m.value("mode", ""), m.value("phase", ""),
-               m.contains("for_ms") ? ", began " + age_text(m["for_ms"]) + " ago" : "",
-               m.value("last", ""));
-}
-
-void print_alerts(const Json& status) {
-  for (const Json& alert : status.value("alerts", Json::array()))
-    fmt::print("\nALERT for {}: {} is {}: {}\n", age_text(alert.value("for_ms", std::int64_t{0})),
-               shown_name(alert), alert.value("alert", ""), alert.value("text", ""));
-}
-
-void print_meters(const Json& status) {
-  const Json& meters = status["meters"];
-  if (meters.empty())
-    return fmt::print("There are no watt meters, so nemuri estimates all power.\n");
-  const std::size_t wide = column(meters, 14);
-  fmt::print("{:<{}}{:<11}{:>8}  {}\n", "METER OF", wide, "SOURCE", "AGE", "READING");
-  for (const Json& meter : meters) {
-    const std::string refused = meter.value("refused", "");
-    const std::string power = fmt::format("{:.1f} W +-{} %", meter.value("milliwatts", 0.0) / 1'000,
-                                          meter.value("accuracy_pct", 0));
-    fmt::print("{:<{}}{:<11}{:>8}  {}\n", shown_name(meter), wide, meter.value("source", ""),
-               age_text(meter.value("age_ms", std::int64_t{0})),
-               refused.empty() ? power : "none: " + refused);
+  void print(const VmList& list) const {
+    running_vms(list.vms);
+    inactive_vms(list.shut_off);
   }
-}
 
-// A pool with a single controller and its own Redis has nothing to say here.
-void print_controllers(const Json& status) {
-  if (status.contains("redis")) {
-    const int replicas = status["redis"].value("replicas", 0);
-    fmt::print("redis   {} with {}\n", status["redis"].value("master", ""),
-               replicas > 1 ? std::to_string(replicas) + " replicas"
-                            : "ONLY 1 REPLICA; check the unit redis-server@nemuri on each machine");
+  void print(const api::Meters& answer) const {
+    if (answer.meters.empty())
+      return paragraph("There are no watt meters, so nemuri estimates all power.");
+    TextTable rows{{"METER OF", "SOURCE", ">AGE", "READING"}};
+    for (const api::MeterStatus& meter : answer.meters) {
+      const std::string power = fmt::format(
+          "{:.1f} W +-{} %", static_cast<double>(meter.milliwatts) / 1'000, meter.accuracy_pct);
+      rows.push_back({actors::as_name(meter.name), meter.source, age_text(meter.age),
+                      meter.refused.empty() ? power : "none: " + meter.refused});
+    }
+    table(rows);
   }
-  const Json all = status.value("controllers", Json::array());
-  if (all.size() < 2) return;
-  for (const Json& one : all) {
-    const std::string name = one.value("name", ""), why = one.value("why", "");
-    fmt::print("{:<8}{}{}{}{}\n", one.value("role", ""), name.empty() ? "" : name + " ",
-               one.value("address", ""), one.value("this", false) ? " (this machine)" : "",
-               !why.empty()                         ? ", NOT READY: " + why
-               : one.value("role", "") == "standby" ? ", ready"
-                                                    : "");
+
+  void print(const api::Explanation& answer) const {
+    fmt::print("{}: {}{}\n", actors::as_name(answer.name), answer.state,
+               answer.age ? " for " + age_text(*answer.age) : "");
+    std::size_t wide = 0;
+    for (const api::ExplanationLine& line : answer.lines)
+      wide = std::max(wide, actors::as_name(line.about).size() + 2);
+    for (const api::ExplanationLine& line : answer.lines)
+      paragraph(fmt::format("  {:<{}}{}", actors::as_name(line.about), wide, wait_text(line)));
   }
-}
 
-void print(const Json& status) {
-  fmt::print("pool {}: {}{}{}\n", status.value("pool", ""), status.value("state", ""),
-             status.contains("why") ? ": " + reason_text(status) : "",
-             status.value("dry_run", false) ? " (dry run)" : "");
-  print_controllers(status);
-  if (!status.contains("hosts")) return;
-  fmt::print("\n");
-  print_hosts(status);
-  fmt::print("\n");
-  print_vms(status);
-  print_shut_off(status);
-  print_migrations(status);
-  print_alerts(status);
-}
+  // Prints a line for each host, and one for each of its wake methods that was tried.
+  void wakes(const api::Status& status) const {
+    TextTable rows{{"HOST, METHOD", ">WOKE/TRIED", ">LAST 32", ">P50", ">P95", "STATE, WAKE TEST"}};
+    const auto add = [&](const std::string& name, const api::WakeCounts& counts,
+                         const std::string& more) {
+      rows.push_back({name, fmt::format("{}/{}", counts.woke, counts.tried),
+                      percent(counts.reliability_pct), time_of(counts.p50), time_of(counts.p95),
+                      more});
+    };
+    for (const api::HostStatus& host : status.hosts) {
+      add(host.name.text, host.power,
+          word_of(host.state) + ", " + sleep_column(host.power) +
+              (host.power.reserve ? ", in the reserve" : ""));
+      for (const api::WakeMethod& method : host.power.wake_methods)
+        add("  " + method.name, method, "");
+    }
+    table(rows);
+  }
 
-/// Asks for the status, and keeps only these lists of it.
-reactor::Result<Json> ask_lists(const std::string& socket,
-                                std::initializer_list<const char*> lists) {
-  const auto status = ask(socket, {{"op", "status"}});
-  if (!status.ok()) return status.error();
-  Json out = Json::object();
-  for (const char* list : lists)
-    out[list] = status.value().value(list, Json::array());
-  return out;
-}
+ private:
+  const char* if_wide(const char* heading) const { return wide_ ? heading : ""; }
+  void table(const TextTable& rows) const { std::fputs(to_text(rows, width_).c_str(), stdout); }
+  void paragraph(const std::string& text) const {
+    std::fputs(wrapped("", text, 4, width_).c_str(), stdout);
+  }
 
-int print_as_json(const Json& answer) {
-  return std::puts(actors::print_json(answer).c_str()) < 0 ? kFailed : 0;
+  // A pool with a single controller and its own Redis has nothing to say here.
+  void control_plane(const api::ControlPlane& plane) const {
+    if (plane.redis)
+      paragraph(
+          fmt::format("redis   {} with {}", plane.redis->master,
+                      plane.redis->replicas > 1
+                          ? std::to_string(plane.redis->replicas) + " replicas"
+                          : "ONLY 1 REPLICA; check the unit redis-server@nemuri on each machine"));
+    if (plane.controllers.size() < 2) return;
+    for (const api::ControllerStatus& one : plane.controllers) {
+      const char* ready = one.role == api::ControllerRole::standby ? ", ready" : "";
+      paragraph(fmt::format(
+          "{:<8}{}{}{}{}", word_of(one.role), one.name.empty() ? "" : one.name + " ", one.address,
+          one.answers ? " (this machine)" : "", one.ready ? ready : ", NOT READY: " + one.why));
+    }
+  }
+
+  // VMs that move or are broken come first, because the table may be cut.
+  void notable_vms(VmList list) const {
+    const std::string all =
+        fmt::format("VMs: {} running, {} shut off", list.vms.size(), list.shut_off.size());
+    std::erase_if(list.vms, [](const auto& vm) { return !vm.notable; });
+    std::erase_if(list.shut_off, [](const auto& vm) { return !vm.waits && !vm.why_not; });
+    std::ranges::stable_partition(list.vms, [](const auto& vm) { return vm.target || vm.also_on; });
+    const std::size_t notable = list.vms.size() + list.shut_off.size();
+    list.vms.resize(std::min(list.vms.size(), kMaxVmRows));
+    list.shut_off.resize(std::min(list.shut_off.size(), kMaxVmRows));
+    paragraph(fmt::format("{}; moving or waiting: {}. `nemuri vm list` shows all.", all, notable));
+    if (!list.vms.empty()) running_vms(list.vms);
+    inactive_vms(list.shut_off);
+    if (const std::size_t more = notable - list.vms.size() - list.shut_off.size(); more > 0)
+      fmt::print("and {} more\n", more);
+  }
+
+  void running_vms(const std::vector<api::VmStatus>& vms) const {
+    TextTable rows{{"VM", "HOST", "STATE", ">SINCE", ">CORES", ">MEMORY", if_wide(">NET IN/OUT"),
+                    if_wide(">DISK R/W"), "GOES TO", "WAITS FOR"}};
+    for (const api::VmStatus& vm : vms)
+      rows.push_back({shown_name(vm.name, vm.id), vm.host.text, word_of(vm.state), age_text(vm.age),
+                      cores(vm.cpu), fmt::format("{} MiB", vm.max_memory.count / 1024),
+                      net_column(vm), disk_column(vm), vm.target ? vm.target->text : "",
+                      waits_column(vm, vm.waits)});
+    table(rows);
+  }
+
+  void inactive_vms(const std::vector<api::InactiveVmStatus>& vms) const {
+    if (vms.empty()) return;
+    const bool any_starts =
+        std::ranges::any_of(vms, [](const auto& vm) { return vm.start.has_value(); });
+    TextTable rows{{"SHUT OFF", "HOST",
+                    any_starts ? "TO START IT (if you saved it to a file: virsh restore FILE)"
+                               : "TO START IT"}};
+    for (const api::InactiveVmStatus& vm : vms)
+      rows.push_back({shown_name(vm.name, vm.id), vm.host.text,
+                      vm.waits     ? wait_text(*vm.waits)
+                      : vm.why_not ? "not now: " + *vm.why_not
+                                   : vm.start.value_or("")});
+    std::puts("");
+    table(rows);
+  }
+
+  bool wide_;
+  std::size_t width_;
+};
+
+template <class Answer>
+int show(const char* command, const reactor::Result<Answer>& answer, bool json, bool wide) {
+  if (!answer.ok()) return fail(command, answer.error().detail);
+  if (json) return print_answer(answer.value());
+  StatusPrinter{wide}.print(answer.value());
+  return 0;
 }
 
 }  // namespace
 
 int status(const StatusOptions& options) {
-  auto status = ask(options.socket, {{"op", options.meters ? "meters" : "status"}});
-  if (!status.ok() && !options.meters && !options.power)
-    if (auto standby = ask(options.socket, {{"op", "controllers"}}); standby.ok()) status = standby;
-  if (!status.ok()) return fail("status", status.error().detail);
-  if (options.json) return print_as_json(status.value());
-  (options.meters ? print_meters : options.power ? print_power : print)(status.value());
+  if (options.meters)
+    return show("status", ask(options.socket, api::GetMeters{}), options.json, true);
+  const auto answer = ask(options.socket, api::GetStatus{});
+  if (!answer.ok() && !options.power)
+    if (const auto standby = ask(options.socket, api::GetControllers{});
+        standby.ok() && standby.value().state != api::ControllerRole::leader)
+      return show("status", standby, options.json, options.wide);
+  if (!answer.ok() || !options.power || options.json)
+    return show("status", answer, options.json, options.wide);
+  StatusPrinter{true}.wakes(answer.value());
   return 0;
 }
 
 int list_hosts(const StatusOptions& options) {
-  const auto lists = ask_lists(options.socket, {"hosts"});
-  if (!lists.ok()) return fail("host list", lists.error().detail);
-  if (options.json) return print_as_json(lists.value());
-  print_hosts(lists.value());
-  return 0;
+  const auto all = ask(options.socket, api::GetStatus{});
+  if (!all.ok()) return fail("host list", all.error().detail);
+  return show<HostList>("host list", HostList{all.value().hosts}, options.json, options.wide);
 }
 
 int list_vms(const StatusOptions& options) {
-  const auto lists = ask_lists(options.socket, {"vms", "shut_off"});
-  if (!lists.ok()) return fail("vm list", lists.error().detail);
-  if (options.json) return print_as_json(lists.value());
-  print_vms(lists.value());
-  print_shut_off(lists.value());
-  return 0;
+  const auto all = ask(options.socket, api::GetStatus{});
+  if (!all.ok()) return fail("vm list", all.error().detail);
+  return show<VmList>("vm list", VmList{all.value().vms, all.value().shut_off}, options.json,
+                      options.wide);
 }
 
 int explain(const StatusOptions& options) {
-  const auto answer = ask(options.socket, {{"op", "explain"}, {"name", options.name}});
-  if (!answer.ok()) return fail("explain", answer.error().detail);
-  const Json& all = answer.value();
-  if (options.json) return print_as_json(all);
-  fmt::print("{}: {}{}\n", shown_name(all), all.value("state", ""),
-             all.contains("for_ms") ? " for " + time_of(all, "for_ms") : "");
-  std::size_t wide = 0;
-  for (const Json& line : all["lines"])
-    wide = std::max(wide, actors::as_name(line.value("about", "")).size() + 2);
-  for (const Json& line : all["lines"])
-    fmt::print("  {:<{}}{}\n", actors::as_name(line.value("about", "")), wide, reason_text(line));
-  return 0;
+  return show("explain", ask(options.socket, api::Explain{options.name}), options.json, true);
 }
 
 }  // namespace tools::cli

@@ -4,7 +4,6 @@
 #include <list>
 #include <map>
 #include <memory>
-#include <nlohmann/json.hpp>
 
 #include "actors/base/json.h"
 #include "actors/base/text.h"
@@ -148,28 +147,15 @@ std::size_t wake(const drivers::WakeSettings& settings, const std::vector<HostId
   return failed;
 }
 
-/// Asks the controller to keep these hosts awake. It may be about to put one to sleep. Returns
-/// the hosts that are in maintenance. None: no controller answers.
-std::optional<std::vector<std::string>> leave_awake(const drivers::DriverSettings& settings,
-                                                    const std::vector<HostId>& hosts) {
-  actors::Json names = actors::Json::array();
-  for (const HostId& host : hosts)
-    names.push_back(host.text);
-  constexpr std::chrono::seconds kAnswerTimeout{2};  // the controller may hang
-  auto client = SocketClient::connect(command_socket(settings.tail_socket()), kAnswerTimeout);
-  if (!client.ok()) return std::nullopt;
-  const auto answer = std::move(client).value().ask({{"op", "want"}, {"hosts", std::move(names)}});
-  if (!answer.ok()) return std::nullopt;
-  return answer.value().value("maintenance", std::vector<std::string>{});
-}
+constexpr std::chrono::seconds kAnswerTimeout{2};  // the controller may hang
 
-/// What a standby says about the leader. None: there is no standby here, or it knows no leader.
-std::optional<std::string> leader_elsewhere(const drivers::DriverSettings& settings) {
-  auto client = SocketClient::connect(settings.tail_socket(), std::chrono::seconds{2});
-  if (!client.ok()) return std::nullopt;
-  const auto answer = std::move(client).value().ask({{"op", "controllers"}});
-  if (!answer.ok() || answer.value().value("state", "") != "standby") return std::nullopt;
-  return answer.value().value("why", "");
+void skip_maintenances(const std::string& socket, std::vector<HostId>& hosts) {
+  const auto status = ask(socket, api::GetStatus{}, kAnswerTimeout);
+  if (!status.ok()) return;
+  for (const api::HostStatus& host : status.value().hosts)
+    if (host.maintenance && std::erase(hosts, host.name) > 0)
+      std::printf("%s: not woken, because it is in maintenance; name it to wake it\n",
+                  host.name.text.c_str());
 }
 
 }  // namespace
@@ -180,24 +166,22 @@ int wake_them(const WakeOptions& options) {
   const auto config = load_config_as_service(options.config);
   if (!config) return kBadUsage;
   if (const int code = check_named_hosts(options, *config); code != 0) return code;
-  if (const auto leader = leader_elsewhere(config->drivers))
-    return fail("wake", "type this on the leader; " + *leader);
+  const std::string socket = config->drivers.tail_socket();
+  const auto role = ask(socket, api::GetControllers{}, kAnswerTimeout);
+  if (role.ok() && role.value().state == api::ControllerRole::standby)
+    return fail("wake", "type this on the leader; " + role.value().why);
   auto hosts = chosen(options, *config);
-  const auto in_maintenance = leave_awake(config->drivers, hosts);
-  if (options.all && in_maintenance)
-    for (const std::string& name : *in_maintenance) {
-      std::erase(hosts, HostId{name});
-      std::printf("%s: not woken, because it is in maintenance; name it to wake it\n",
-                  name.c_str());
-    }
+  // The controller may be about to put one of them to sleep.
+  const bool told = ask(command_socket(socket), api::Wake{{}, hosts}, kAnswerTimeout).ok();
+  if (options.all && told) skip_maintenances(socket, hosts);
   const std::size_t failed = wake(config->drivers.wake, hosts, reactor::Duration{options.watch_ms});
   std::printf("%zu of %zu requests sent. `nemuri status` shows when a host is awake.\n",
               hosts.size() - failed, hosts.size());
-  if (!in_maintenance)
+  if (!told)
     std::puts(
         "No controller answers. Repeat this command when the controller runs. Otherwise it will "
         "put empty hosts to sleep again.");
-  if (!in_maintenance && config->settings.cloud)
+  if (!told && config->settings.cloud)
     std::puts(
         "Without a controller, Nova starts no servers on these hosts. When a host is up, type: "
         "openstack compute service set --enable HOST nova-compute");

@@ -18,7 +18,9 @@ using namespace std::chrono_literals;
 
 namespace {
 
-constexpr const char* kEnding = R"({"type":"error","error":"this controller ends"})";
+std::string ending() {
+  return api::answer_line(api::Refusal{"this controller ends"});
+}
 
 drivers::local::LineServer::Options tail_options(const drivers::DriverSettings& settings) {
   const auto& tail = settings.tail;
@@ -45,10 +47,10 @@ Daemon::Daemon(reactor::Loop& loop, drivers::config::Loaded config, const std::s
              parts_.proxy != nullptr ? to_string(parts_.proxy->address()) : ""),
       tail_(
           loop, tail_options(config_.drivers),
-          [this](const auto& request) { return role_ ? role_->answer(request, false) : kEnding; }),
+          [this](const auto& request) { return role_ ? role_->answer(request, false) : ending(); }),
       commands_(
           loop, command_options(config_.drivers),
-          [this](const auto& request) { return role_ ? role_->answer(request, true) : kEnding; },
+          [this](const auto& request) { return role_ ? role_->answer(request, true) : ending(); },
           [this](const std::string& answer, auto send) {
             if (role_) role_->confirm(answer, std::move(send));
           }) {
@@ -100,12 +102,14 @@ void Daemon::publish(const std::string& line) {
   commands_.publish(line);
 }
 
-void Daemon::say(const std::string& from, const std::string& to, const actors::Reason& why) {
+void Daemon::say(std::string_view from, std::string_view to, const actors::Reason& why) {
   const std::string& pool = config_.settings.pool;
   actors::JournalEntry entry;
   entry.t = loop_.now();
   entry.wall = wall_clock();
-  publish(tail_line(entry, {actors::ActorKind::pool, pool, pool, from, to, why, {}, {}}));
+  publish(api::answer_line(tail_line(
+      entry,
+      {actors::ActorKind::pool, pool, pool, std::string{from}, std::string{to}, why, {}, {}})));
   drivers::log::info("pool {}: {}: {}", pool, to, to_text(why));
 }
 

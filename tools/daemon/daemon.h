@@ -55,7 +55,7 @@ class Daemon {
   /// Sends a line to the readers of the tail.
   void publish(const std::string& line);
   /// Says something about the pool that no reconciler has decided, in the tail and the log.
-  void say(const std::string& from, const std::string& to, const actors::Reason& why);
+  void say(std::string_view from, std::string_view to, const actors::Reason& why);
   /// Gives the hosts of config() access. Errors: refused, malformed.
   reactor::Result<reactor::Unit> admit_hosts(drivers::redis::Missing missing);
   /// Call this in each tick.

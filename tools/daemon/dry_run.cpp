@@ -5,7 +5,6 @@
 
 #include <filesystem>
 #include <fstream>
-#include <nlohmann/json.hpp>
 #include <utility>
 
 #include "actors/base/json.h"
@@ -25,7 +24,7 @@ std::filesystem::path savings_file(const std::string& state_dir) {
 }  // namespace
 
 DryRun::DryRun(reactor::Loop& loop, const drivers::DriverSettings& settings,
-               const actors::Controller& controller, std::function<void(const std::string&)> tail)
+               const actors::Controller& controller, std::function<void(const api::TailLine&)> tail)
     : loop_(loop),
       settings_(settings),
       state_dir_(settings.state_dir),
@@ -75,8 +74,9 @@ void DryRun::save() {
     drivers::log::error("the savings of the dry run cannot be saved: {}", written.error().detail);
 }
 
-actors::Json DryRun::view() const {
-  return shadow_ ? savings_view(shadow_->savings(), settings_.energy) : actors::Json{};
+std::optional<DryRunReport> DryRun::view() const {
+  if (!shadow_) return std::nullopt;
+  return savings_view(shadow_->savings(), settings_.energy);
 }
 
 std::optional<experiments::Savings> read_savings(const std::string& state_dir) {
@@ -105,17 +105,16 @@ std::string cost(std::int64_t joules, const drivers::EnergySettings& settings) {
   return out;
 }
 
-actors::Json savings_view(const experiments::Savings& savings,
+DryRunReport savings_view(const experiments::Savings& savings,
                           const drivers::EnergySettings& settings) {
-  actors::Json out{
-      {"since_ms", savings.since.count()},  {"covered_s", savings.covered.count() / 1'000},
-      {"all_awake_j", savings.all_awake_j}, {"used_j", savings.used_j},
-      {"saved_j", savings.saved_j()},       {"migrations", savings.migrations},
-      {"sleeps", savings.sleeps},           {"limits", actors::Json::array()}};
+  DryRunReport out{savings.since,       savings.covered.count() / 1'000,
+                   savings.all_awake_j, savings.used_j,
+                   savings.saved_j(),   savings.migrations,
+                   savings.sleeps};
   if (const std::string text = cost(savings.saved_j(), settings); !text.empty())
-    out["saved_cost"] = text.substr(2);
+    out.saved_cost = text.substr(2);
   for (const auto& limit : savings.main_limits())
-    out["limits"].push_back({{"text", limit.text}, {"lasted_s", limit.lasted.count() / 1'000}});
+    out.limits.push_back({limit.text, limit.lasted.count() / 1'000});
   return out;
 }
 

@@ -6,21 +6,49 @@
 #include "actors/controller/controller.h"
 #include "drivers/settings.h"
 #include "reactor/timer.h"
+#include "tools/base/command.h"
 #include "tools/sim/experiments/shadow.h"
 
 namespace tools::daemon {
 
+/// A VM or a setting that has kept a host awake.
+struct SavingLimit {
+  std::string text{};
+  std::int64_t lasted_s = 0;
+  static void fields(auto& archive, auto& self) {
+    archive("text", self.text)("lasted_s", self.lasted_s);
+  }
+};
+
+/// What nemuri would have saved.
+struct DryRunReport {
+  reactor::Duration since{};     ///< when the dry run began, since 1970
+  std::int64_t covered_s = 0;    ///< time that was counted
+  std::int64_t all_awake_j = 0;  ///< energy with all hosts awake
+  std::int64_t used_j = 0;       ///< energy if nemuri had acted
+  std::int64_t saved_j = 0;
+  std::int64_t migrations = 0;
+  std::int64_t sleeps = 0;
+  std::vector<SavingLimit> limits{};        ///< the most important first
+  std::optional<std::string> saved_cost{};  ///< money and CO2, for people
+  static void fields(auto& archive, auto& self) {
+    archive("since_ms", self.since)("covered_s", self.covered_s)("all_awake_j", self.all_awake_j);
+    archive("used_j", self.used_j)("saved_j", self.saved_j)("migrations", self.migrations);
+    archive("sleeps", self.sleeps)("limits", self.limits)("saved_cost", self.saved_cost);
+  }
+};
+
 class DryRun {
  public:
-  /// `settings` may change later. `tail` gets lines of the tail, as JSON.
+  /// `settings` may change later. `tail` gets lines of the tail.
   DryRun(reactor::Loop& loop, const drivers::DriverSettings& settings,
-         const actors::Controller& controller, std::function<void(const std::string&)> tail);
+         const actors::Controller& controller, std::function<void(const api::TailLine&)> tail);
   ~DryRun() { save(); }
   DryRun(const DryRun&) = delete;
   DryRun& operator=(const DryRun&) = delete;
 
-  /// For the live page. Null if this is no dry run.
-  actors::Json view() const;
+  /// For the live page. None: this is no dry run.
+  std::optional<DryRunReport> view() const;
 
  private:
   void second();
@@ -32,7 +60,7 @@ class DryRun {
   const drivers::DriverSettings& settings_;
   const std::string state_dir_;
   const actors::Controller& controller_;
-  std::function<void(const std::string&)> tail_;
+  std::function<void(const api::TailLine&)> tail_;
   std::optional<experiments::Shadow> shadow_;
   reactor::Instant save_at_{};
   bool saving_fails_ = false;
@@ -42,7 +70,7 @@ class DryRun {
 /// The figures of the pool's dry run. None: there is no dry run, or its file is damaged.
 std::optional<experiments::Savings> read_savings(const std::string& state_dir);
 /// For `nemuri energy --json` and the live page.
-actors::Json savings_view(const experiments::Savings& savings,
+DryRunReport savings_view(const experiments::Savings& savings,
                           const drivers::EnergySettings& settings);
 inline constexpr double kJoulesPerKwh = 3.6e6;
 /// The price and the CO2 of this energy, if the settings give them: "  1.98 EUR  2.50 kg CO2".

@@ -1,7 +1,6 @@
 #include "tools/daemon/leader.h"
 
 #include <algorithm>
-#include <nlohmann/json.hpp>
 #include <utility>
 
 #include "actors/base/text.h"
@@ -69,11 +68,8 @@ Leader::Leader(reactor::Loop& loop, RunOptions options, Daemon& daemon, PoolHost
       dry_run_(loop, config_.drivers, controller_, [this](const auto& line) { publish(line); }),
       page_(loop, daemon.web_address(), controller_, energy_, dry_run_, daemon.peers(),
             !options_.simulate.empty()),
-      requests_(loop, controller_, energy_.accounts(), [this](actors::Json& status) {
-        status.update(daemon_.peers().view());
-        for (const actors::Json& vm : recover_.unrecovered())
-          status["shut_off"].push_back(vm);
-      }) {
+      requests_(loop, controller_, energy_.accounts(), recover_,
+                [this] { return daemon_.peers().view(); }) {
   relay_.set(&controller_, &controller_);
   if (!config_.drivers.redis.listen.empty())
     enrolment_.emplace(loop, daemon.parts().redis, config_, [this] { reload(); });
@@ -98,14 +94,19 @@ actors::ControllerSetup Leader::setup() {
   return {.settings = config_.settings,
           .version = NEMURI_VERSION,
           .wall_clock = wall_clock,
-          .tail = [this](const std::string& line) { publish(line); },
+          .tail =
+              [this](const api::TailLine& line) {
+                requests_.note(line);
+                recover_.note(line);
+                publish(line);
+              },
           .alert = [this](const std::string& line,
                           auto done) { daemon_.alert_command().tell(line, std::move(done)); },
-          .changed = [this](const actors::Change& change) { recover_.note(change); },
           .utc_offset = utc_offset};
 }
 
-void Leader::publish(const std::string& line) {
+void Leader::publish(const api::TailLine& change) {
+  const std::string line = api::answer_line(change);
   daemon_.publish(line);
   page_.publish(line);
 }
@@ -117,18 +118,19 @@ reactor::Result<reactor::Unit> Leader::open() {
 }
 
 std::string Leader::answer(const std::string& request, bool may_act) {
-  const auto answer = may_act ? recover_.answer(request) : std::nullopt;
-  return answer ? *answer : requests_.answer(request, may_act);
+  return requests_.answer(request, may_act);
 }
 
 // Redis confirms writes in their order, so an empty one confirms all before it. A controller that
 // does not lead has refused every command that it would have to save.
 void Leader::confirm(std::string answer, std::function<void(const std::string&)> send) {
   constexpr const char* kUnconfirmed =
-      R"({"type":"error","error":"Redis has not confirmed this command, so it may be forgotten; check with nemuri status"})";
+      "Redis has not confirmed this command, so it may be forgotten; check with nemuri status";
   if (!requests_.take_changed() || !controller_.reconciler().leads())
     return loop_.post([=] { send(answer); });
-  stream_.commit({}, [=](const auto& saved) { send(saved.ok() ? answer : kUnconfirmed); });
+  stream_.commit({}, [=](const auto& saved) {
+    send(saved.ok() ? answer : api::answer_line(api::Refusal{kUnconfirmed}));
+  });
 }
 
 Peers::Hosts Leader::hosts_to_keep_off() const {

@@ -39,7 +39,7 @@ class Leader final : public DaemonRole {
 
  private:
   actors::ControllerSetup setup();
-  void publish(const std::string& line);
+  void publish(const api::TailLine& change);
   Peers::Hosts hosts_to_keep_off() const;
   void watch_standby();
   void step_down();

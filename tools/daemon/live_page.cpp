@@ -64,7 +64,7 @@ std::optional<Page> LivePage::answer(const std::string& path) {
 std::optional<Page> LivePage::explain(const std::string& name) const {
   const auto found = actors::explanation_of(loop_.now(), controller_.reconciler(), name);
   if (!found.ok()) return std::nullopt;
-  return Page{"application/json", actors::print_json(found.value())};
+  return Page{"application/json", api::answer_line(found.value())};
 }
 
 // What a page needs at its start: the pool, the last hour's power and the last lines of the tail.
@@ -85,7 +85,7 @@ const std::string& LivePage::history() {
 std::string LivePage::view() const {
   Json out =
       actors::live_view(loop_.now(), controller_.reconciler(), energy_.accounts(), energy_.today());
-  out["savings"] = dry_run_.view();
+  if (const auto savings = dry_run_.view()) out["savings"] = actors::to_json(*savings);
   return actors::print_json(out);
 }
 

@@ -5,7 +5,6 @@
 #include <sys/stat.h>
 
 #include <algorithm>
-#include <nlohmann/json.hpp>
 #include <utility>
 
 #include "actors/base/json.h"
@@ -15,7 +14,6 @@
 
 namespace tools::daemon {
 
-using actors::Json;
 using drivers::pki::digest_of;
 using drivers::redis::Peer;
 using drivers::redis::Roster;
@@ -184,8 +182,9 @@ bool Peers::has_standby_with(const std::string& text) const {
 std::string Peers::why_not_ready(const Peer& peer) const {
   for (const Peer& other : roster_.peers)
     if (is_outdated_by(peer, other))
-      return fmt::format("{0} has newer settings; type there: nemuri standby add {1} | ssh {1} sh",
-                         machine_of(other.name), machine_of(peer.address));
+      return fmt::format(
+          "{0} has newer settings; type there: `nemuri standby add {1} | ssh {1} sh`",
+          machine_of(other.name), machine_of(peer.address));
   return peer.problem;
 }
 
@@ -213,21 +212,18 @@ std::optional<std::string> Peers::what_lacks() const {
   return "Redis has fewer than two replicas; check its servers";
 }
 
-Json Peers::view() const {
-  Json out = Json::array();
-  for (const auto& [peer, why] : controllers())
-    out.push_back(
-        {{"name", machine_of(peer.name)},
-         {"address", peer.address},
-         {"role", peer.name == roster_.leader && !peer.name.empty() ? "leader" : "standby"},
-         {"ready", why.empty()},
-         {"why", why},
-         {"this", peer.name == self_.name}});
-  Json all{{"controllers", std::move(out)}};
+actors::api::ControlPlane Peers::view() const {
+  using actors::api::ControllerRole;
+  actors::api::ControlPlane out;
+  for (const auto& [peer, why] : controllers()) {
+    const bool leads = peer.name == roster_.leader && !peer.name.empty();
+    out.controllers.push_back({machine_of(peer.name), peer.address,
+                               leads ? ControllerRole::leader : ControllerRole::standby,
+                               why.empty(), why, peer.name == self_.name});
+  }
   if (connection_.up() && !connection_.endpoint().master.empty())
-    all["redis"] = {{"master", to_string(connection_.server())},
-                    {"replicas", replication_.replicas()}};
-  return all;
+    out.redis = {to_string(connection_.server()), replication_.replicas()};
+  return out;
 }
 
 std::string Peers::metrics() const {

@@ -2,7 +2,7 @@
 // A controller does this all the time, as the leader and as a standby. Source: design.md §9.
 #pragma once
 
-#include "actors/base/fields.h"
+#include "actors/api/status.h"
 #include "drivers/config/config.h"
 #include "drivers/redis/lease.h"
 #include "drivers/redis/mirror.h"
@@ -52,9 +52,7 @@ class Peers {
   const Hosts& keep_off() const { return last_keep_off_; }
   EnergyLog& energy() { return energy_; }
 
-  /// {"controllers":[{"name":..,"address":..,"role":"leader"|"standby","ready":..,"why":..,"this":..}],
-  ///  "redis":{"master":..,"replicas":..}}; "redis" only with Sentinel.
-  actors::Json view() const;
+  actors::api::ControlPlane view() const;
   /// In the text format of Prometheus.
   std::string metrics() const;
 

@@ -1,46 +1,55 @@
-// Handles the questions and commands that arrive on the controller's socket.
+// Answers the requests that arrive on the leader's sockets. Decides nothing.
 #pragma once
 
-#include <string>
-#include <utility>
-
+#include "actors/commands/operations.h"
 #include "actors/controller/controller.h"
 #include "actors/energy/accounts.h"
+#include "tools/base/command.h"
+#include "tools/daemon/recover/service.h"
 
 namespace tools::daemon {
 
 class Requests {
  public:
-  /// `complete_status`: adds what the controller's core does not know.
   Requests(const reactor::Scheduler& loop, actors::Controller& controller,
-           const actors::EnergyAccounts& accounts,
-           std::function<void(actors::Json&)> complete_status);
+           const actors::EnergyAccounts& accounts, recover::Service& recover,
+           std::function<api::ControlPlane()> control_plane)
+      : loop_(loop),
+        controller_(controller),
+        accounts_(accounts),
+        recover_(recover),
+        control_plane_(std::move(control_plane)) {}
 
   /// Takes and returns a line of JSON. `may_act`: the client may change something.
   std::string answer(const std::string& text, bool may_act);
-  /// True if the last request was a command that the controller has accepted. Resets this.
+  /// Call this with each line of the tail.
+  void note(const api::TailLine& line) { operations_.note(line); }
+  /// True if the last request has given the controller an input. Resets this.
   bool take_changed() { return std::exchange(changed_, false); }
 
  private:
-  struct Request;
-  using Answer = reactor::Result<actors::Json>;
-
-  Answer answer(const Request& request, bool may_act);
-  Answer status() const;
-  Answer place(const Request& request);
-  Answer maintain(const Request& request);
-  Answer wake_test(const Request& request);
-  Answer want(const Request& request);
-  Answer let_sleep(const Request& request);
-  Answer migrate(const Request& request);
-  Answer start(const Request& request);
-  Answer stop(const Request& request);
-  Answer pause(const Request& request);
+  /// None: `op` is not among `Known`.
+  template <class... Known>
+  std::optional<std::string> dispatch(const std::tuple<Known...>& known, const std::string& op,
+                                      const actors::JsonValue& json);
+  api::Status serve(const api::GetStatus& request) const;
+  api::Controllers serve(const api::GetControllers& request) const;
+  api::Meters serve(const api::GetMeters& request) const;
+  reactor::Result<api::Explanation> serve(const api::Explain& request) const;
+  reactor::Result<api::Progress> serve(const api::GetProgress& request);
+  template <std::derived_from<api::Command> Command>
+  reactor::Result<api::Progress> serve(const Command& request);
+  template <class Command>
+  actors::commands::Decision decide(const Command& request);
+  api::Progress begin(actors::commands::Accepted command, bool wait);
+  actors::commands::Context context() const { return {loop_.now(), controller_.reconciler()}; }
 
   const reactor::Scheduler& loop_;
   actors::Controller& controller_;
   const actors::EnergyAccounts& accounts_;
-  std::function<void(actors::Json&)> complete_status_;
+  recover::Service& recover_;
+  std::function<api::ControlPlane()> control_plane_;
+  actors::commands::Operations operations_;
   bool changed_ = false;
 };
 

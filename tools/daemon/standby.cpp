@@ -1,15 +1,14 @@
 #include "tools/daemon/standby.h"
 
-#include <nlohmann/json.hpp>
 #include <utility>
 
-#include "actors/base/json.h"
+#include "actors/api/requests.h"
 #include "drivers/os/log.h"
 #include "drivers/os/service.h"
 
 namespace tools::daemon {
 
-using actors::Json;
+using api::ControllerRole;
 
 reactor::Result<bool> Standby::wait(reactor::Loop& loop, Daemon& daemon,
                                     const std::string& config_file) {
@@ -31,9 +30,12 @@ void Standby::look() {
   if (peers.take_new_hosts()) reload();
   if (peers.may_lead() || (has_fault && daemon_.parts().own_redis != nullptr)) return end(true);
   if (!has_fault && peers.other_leader().empty()) return;
-  const std::string before = std::exchange(state_, has_fault ? "not_leading" : "standby");
-  if (before.empty()) open();
-  if (before != state_) daemon_.say(before.empty() ? "not_leading" : before, state_, why());
+  const auto before =
+      std::exchange(state_, has_fault ? ControllerRole::not_leading : ControllerRole::standby);
+  if (!before) open();
+  if (before != state_)
+    daemon_.say(actors::name_of(before.value_or(ControllerRole::not_leading)),
+                actors::name_of(*state_), why());
 }
 
 void Standby::open() {
@@ -71,19 +73,15 @@ actors::Reason Standby::why() const {
 // Even `status` is refused. Otherwise a script could take the empty lists for the pool.
 std::string Standby::answer(const std::string& request, bool /*may_act*/) {
   const Peers& peers = daemon_.peers();
-  if (actors::parse_json(request).value("op", "") == "controllers") {
-    Json out{{"type", "controllers"},
-             {"pool", daemon_.config().settings.pool},
-             {"state", state_},
-             {"why", to_text(why())}};
-    out.update(peers.view());
-    return actors::print_json(out);
-  }
+  const auto op = api::op_of(actors::ParsedJson{request}.tree());
+  if (op.ok() && op.value() == api::GetControllers::kKind)
+    return api::answer_line(api::Controllers{peers.view(), daemon_.config().settings.pool,
+                                             state_.value(), to_text(why())});
   const std::string leader = peers.other_leader();
   const std::string error =
       !leader.empty() ? "this controller is a standby; type the command on the leader, " + leader
                       : "this controller does not lead yet; " + to_text(why());
-  return actors::print_json(Json{{"type", "error"}, {"error", error}});
+  return api::answer_line(api::Refusal{error});
 }
 
 void Standby::confirm(std::string answer, std::function<void(const std::string&)> send) {
@@ -95,7 +93,9 @@ std::optional<drivers::web::Page> Standby::page(const std::string& path) const {
     return drivers::web::Page{"text/plain; version=0.0.4; charset=utf-8",
                               daemon_.peers().metrics()};
   if (path != "/") return std::nullopt;
-  return drivers::web::Page{"text/plain; charset=utf-8", state_ + ": " + to_text(why()) + "\n"};
+  return drivers::web::Page{
+      "text/plain; charset=utf-8",
+      fmt::format("{}: {}\n", actors::name_of(state_.value()), to_text(why()))};
 }
 
 }  // namespace tools::daemon

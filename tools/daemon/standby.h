@@ -33,7 +33,7 @@ class Standby final : public DaemonRole {
   Daemon& daemon_;
   const std::string& config_file_;
   std::optional<drivers::web::HttpServer> web_;
-  std::string state_;  ///< "standby" or "not_leading"; empty: it has not had to wait yet
+  std::optional<api::ControllerRole> state_;  ///< none: it has not had to wait yet
   std::optional<reactor::Result<bool>> outcome_;
 };
 

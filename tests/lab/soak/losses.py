@@ -96,7 +96,7 @@ def migration_of(loss, lines):
             said, rested = [], seconds(line)
         else:
             said = [line] if line["from"] == "preparing" else [*said, line]
-    if not said or loss["reason"]["code"] == "stopped":
+    if not said or loss["reason"]["code"] in ("stopped", "migrated_away"):
         return None
     # One that an earlier controller began, or switched, may have been so since.
     began, ended = seconds(said[0]) if said[0]["from"] == "preparing" else rested, seconds(loss)

@@ -4,33 +4,37 @@
 #include "tools/agent/command_line/options.h"
 #include "tools/cli/command_line/pool_options.h"
 #include "tools/cli/commands.h"
-#include "tools/cli/recover_command.h"
 
 namespace tools::cli {
 
 namespace {
 
-void add_definition(CLI::App& command, VmOptions& options) {
+void add_no_wait(CLI::App& command, api::Command& request, const char* what) {
+  request.wait = true;
+  command.add_flag_callback("--no-wait", [&request] { request.wait = false; }, what);
+}
+
+void add_definition(CLI::App& command, DefinitionOptions& options) {
   command.add_option("file", options.file, "Definition of the VM in libvirt's XML")
       ->required()
       ->check(CLI::ExistingFile);
-  command.add_option("--on", options.host, "Host; default: nemuri chooses one");
+  command.add_option("--on", options.request.to.text, "Host; default: nemuri chooses one");
 }
 
 void add_create(CLI::App& app, int& exit_code) {
-  auto options = std::make_shared<VmOptions>();
+  auto options = std::make_shared<DefinitionOptions>();
   CLI::App& command =
       add_command(app, kVms, "create", "Creates a VM and starts it",
                   "Examples: nemuri create web1.xml\n"
                   "          nemuri create --on srv2 web1.xml\n"
                   "nemuri wakes a host if no awake host has room. Create the disks before.");
   add_definition(command, *options);
-  command.add_flag("--no-wait", options->no_wait, "Do not wait until it runs");
+  add_no_wait(command, options->request, "Do not wait until it runs");
   on_pool(command, exit_code, Needs::controller, options, cli::create);
 }
 
 void add_place(CLI::App& app, int& exit_code) {
-  auto options = std::make_shared<VmOptions>(VmOptions{.no_wait = true});
+  auto options = std::make_shared<DefinitionOptions>();
   CLI::App& command =
       add_command(app, kVms, "place", "Prints the host on which nemuri would create a VM",
                   "Example: nemuri place web1.xml\n"
@@ -40,50 +44,60 @@ void add_place(CLI::App& app, int& exit_code) {
   on_pool(command, exit_code, Needs::controller, options, cli::place);
 }
 
-void add_vm_name(CLI::App& command, VmOptions& options) {
-  command.add_option("vm", options.vm, "Name or UUID of the VM")->required();
-  command.add_flag("--no-wait", options.no_wait, "Do not wait until it is done");
+void add_vm_name(CLI::App& command, auto& request) {
+  command.add_option("vm", request.name, "Name or UUID of the VM")->required();
+  add_no_wait(command, request, "Do not wait until it is done");
 }
 
 void add_start(CLI::App& app, int& exit_code) {
-  auto options = std::make_shared<VmOptions>();
   CLI::App& command = add_command(
       app, kVms, "start", "Starts a VM that is shut off",
       "Example: nemuri start web1\n"
       "nemuri starts the VM on the host that defines it, and wakes this host if it sleeps.\n"
       "It refuses if several hosts define the VM. It also refuses if the VM might be running, for "
       "example while a host does not answer.");
-  add_vm_name(command, *options);
-  on_pool(command, exit_code, Needs::controller, options, cli::start);
+  add_vm_name(command, sends<api::Start>(command, exit_code));
 }
 
 void add_stop(CLI::App& app, int& exit_code) {
-  auto options = std::make_shared<VmOptions>();
   CLI::App& command = add_command(app, kVms, "stop", "Shuts a VM down",
                                   "Examples: nemuri stop web1\n"
                                   "          nemuri stop --now web1\n"
                                   "The command waits until the VM is off. If the guest does not "
                                   "react, press Ctrl-C and use --now.");
-  add_vm_name(command, *options);
-  command.add_flag("--now", options->now, "Do not ask the guest: like pulling the power cord");
-  on_pool(command, exit_code, Needs::controller, options, cli::stop);
+  auto& request = sends<api::Stop>(command, exit_code);
+  add_vm_name(command, request);
+  command.add_flag("--now", request.at_once, "Do not ask the guest: like pulling the power cord");
 }
 
 void add_migrate(CLI::App& app, int& exit_code) {
-  auto options = std::make_shared<VmOptions>();
   CLI::App& command =
       add_command(app, kVms, "migrate", "Moves a VM to another host",
                   "Examples: nemuri migrate web1 srv2\n"
                   "          nemuri migrate web1\n"
                   "nemuri wakes the host if it sleeps. The VM then stays there for hold.manual.");
-  add_vm_name(command, *options);
-  command.add_option("host", options->host, "Host to which it moves; default: nemuri chooses one");
-  on_pool(command, exit_code, Needs::controller, options, cli::migrate);
+  auto& request = sends<api::Migrate>(command, exit_code);
+  add_vm_name(command, request);
+  command.add_option("host", request.to.text,
+                     "Host to which it moves; default: nemuri chooses one");
+}
+
+/// The time until the next local time `clock`, such as 18:00. None: `clock` is not HH:MM.
+std::optional<std::chrono::seconds> time_until(const std::string& clock) {
+  const std::time_t now = std::time(nullptr);
+  std::tm then{};
+  localtime_r(&now, &then);
+  then.tm_sec = 0;
+  const char* end = strptime(clock.c_str(), "%H:%M", &then);
+  if (end == nullptr || *end != '\0') return std::nullopt;
+  then.tm_isdst = -1;  // daylight saving time may begin or end before then
+  if (std::tm today = then; std::mktime(&today) <= now) ++then.tm_mday;
+  return std::chrono::seconds{std::mktime(&then) - now};
 }
 
 /// Replaces a time of day by the milliseconds until then. Returns an error text, or nothing.
 std::string clock_to_ms(std::string& text) {
-  const auto left = cli::time_until(text);
+  const auto left = time_until(text);
   if (!left) return text + " is no time of day; write it like 18:00";
   text = std::to_string(std::chrono::milliseconds{*left}.count());
   return {};
@@ -95,48 +109,51 @@ std::string no_length(const std::string& ms) {
   return length >= 1 && length <= kMax ? "" : "must be from 1ms to 366d";
 }
 
-/// Adds --for and --until. Both set `for_ms`.
-void add_end_time(CLI::App& command, std::int64_t& for_ms) {
-  CLI::Option* length =
-      command.add_option("--for", for_ms, "End it after this time, such as 30m or 2h")
-          ->option_text("TIME")
-          ->transform(agent::time_with_unit())
-          ->check(CLI::Validator{no_length, ""});
-  command.add_option("--until", for_ms, "End it at this time of day, such as 18:00")
+/// Adds --for and --until. Both set `time`.
+void add_end_time(CLI::App& command, std::optional<reactor::Duration>& time) {
+  const auto set = [&time](std::int64_t ms) { time.emplace(ms); };
+  CLI::Option* length = command
+                            .add_option_function<std::int64_t>(
+                                "--for", set, "End it after this time, such as 30m or 2h")
+                            ->option_text("TIME")
+                            ->transform(agent::time_with_unit())
+                            ->check(CLI::Validator{no_length, ""});
+  command
+      .add_option_function<std::int64_t>("--until", set,
+                                         "End it at this time of day, such as 18:00")
       ->option_text("HH:MM")
       ->transform(CLI::Validator{clock_to_ms, ""})
       ->excludes(length);
 }
 
 void add_maintenance(CLI::App& app, int& exit_code) {
-  auto options = std::make_shared<HostOptions>();
   CLI::App& command = add_command(
       app, kHosts, "maintenance", "Moves all VMs away from a host, so that you can work on it",
       "Examples: nemuri maintenance srv2 --until 18:00\n"
       "          nemuri maintenance --end srv2\n"
       "Without --for and --until, the maintenance lasts until you use --end.\n"
       "The command waits until the host is empty. Ctrl-C ends only the waiting.");
-  command.add_option("host", options->hosts, "Names of hosts")->required();
-  add_end_time(command, options->for_ms);
+  auto& request = sends<api::Maintenance>(command, exit_code);
+  add_host_names(command, request.hosts, "Names of hosts")->required();
+  add_end_time(command, request.time);
   command
-      .add_flag("--end", options->end,
-                "End the maintenance: the host takes VMs again, and may sleep")
+      .add_flag_callback(
+          "--end", [&request] { request.on = false; },
+          "End the maintenance: the host takes VMs again, and may sleep")
       ->excludes("--for")
       ->excludes("--until");
-  command.add_flag("--no-wait", options->no_wait, "Do not wait until the hosts are empty");
-  on_pool(command, exit_code, Needs::controller, options, cli::maintain);
+  add_no_wait(command, request, "Do not wait until the hosts are empty");
 }
 
 void add_sleep(CLI::App& app, int& exit_code) {
-  auto options = std::make_shared<HostOptions>();
   CLI::App& command = add_command(
       app, kHosts, "sleep", "Puts an empty host to sleep, even if you have just used it",
       "Example: nemuri sleep srv2\n"
       "Without this command, the host stays awake for power.manual_grace after you used it.\n"
       "The host still waits for power.idle_before_sleep and power.min_awake.");
-  command.add_option("host", options->hosts, "Names of hosts")->required();
-  command.add_flag("--no-wait", options->no_wait, "Do not wait until the hosts sleep");
-  on_pool(command, exit_code, Needs::controller, options, cli::let_sleep);
+  auto& request = sends<api::Sleep>(command, exit_code);
+  add_host_names(command, request.hosts, "Names of hosts")->required();
+  add_no_wait(command, request, "Do not wait until the hosts sleep");
 }
 
 void add_wake(CLI::App& app, int& exit_code) {
@@ -161,23 +178,21 @@ void add_wake(CLI::App& app, int& exit_code) {
 }
 
 void add_pause(CLI::App& app, int& exit_code) {
-  auto options = std::make_shared<PauseOptions>();
   CLI::App& command =
       add_command(*app.get_subcommand("pool"), kPool, "pause",
                   "Stops nemuri from moving VMs and from putting hosts to sleep",
                   "Example: nemuri pool pause --for 2h --wait\n"
                   "Without --for and --until, the pause lasts until `nemuri pool resume`.\n"
                   "Migrations that have begun continue. Ctrl-C ends only the waiting for them.");
-  add_end_time(command, options->for_ms);
-  command.add_flag("--wait", options->wait, "Wait until no migration runs");
-  on_pool(command, exit_code, Needs::controller, options, cli::pause_pool);
+  auto& request = sends<api::Pause>(command, exit_code);
+  add_end_time(command, request.time);
+  command.add_flag("--wait", request.wait, "Wait until no migration runs");
 }
 
 void add_resume(CLI::App& app, int& exit_code) {
   CLI::App& command = add_command(*app.get_subcommand("pool"), kPool, "resume", "Ends a pause",
                                   "Example: nemuri pool resume");
-  on_pool(command, exit_code, Needs::controller, std::make_shared<PauseOptions>(),
-          cli::resume_pool);
+  sends<api::Pause>(command, exit_code).on = false;
 }
 
 void add_recover(CLI::App& app, int& exit_code) {
@@ -189,13 +204,18 @@ void add_recover(CLI::App& app, int& exit_code) {
       "The command lists all copies, says what it would do, and asks you. If it is not sure, it "
       "changes nothing.\n"
       "For a host in maintenance, it moves the VMs that are shut off to other hosts.");
-  command.add_option("name", options->name, "A host, or the name or UUID of a VM")->required();
-  command.add_option("--keep", options->keep, "The host that has the right copy or definition")
-      ->type_name("HOST");
-  command.add_option("--on", options->on, "The host that gets a VM which runs nowhere")
-      ->type_name("HOST");
-  command.add_flag("--give-up", options->give_up, "Drop the VM's memory, and boot it again");
-  command.add_flag("--host-is-off", options->host_is_off,
+  command.add_option("name", options->request.name, "A host, or the name or UUID of a VM")
+      ->required();
+  api::RepairOptions& known = options->request.options;
+  const auto add_host = [&](const char* name, std::optional<actors::HostId>& host,
+                            const char* what) {
+    const auto set = [&host](const std::string& text) { host = actors::HostId{text}; };
+    command.add_option_function<std::string>(name, set, what)->type_name("HOST");
+  };
+  add_host("--keep", known.keep, "The host that has the right copy or definition");
+  add_host("--on", known.on, "The host that gets a VM which runs nowhere");
+  command.add_flag("--give-up", known.give_up, "Drop the VM's memory, and boot it again");
+  command.add_flag("--host-is-off", known.host_is_off,
                    "You have cut the host's power. If it still runs, its VMs will run twice");
   auto* yes = command.add_flag("--yes", options->yes, "Do not ask");
   command.add_flag("--dry-run", options->dry_run, "Only show the plan")->excludes(yes);

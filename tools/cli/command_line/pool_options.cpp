@@ -31,6 +31,15 @@ std::shared_ptr<PoolAddress> add_pool_options(CLI::App& command) {
   return given;
 }
 
+CLI::Option* add_host_names(CLI::App& command, std::vector<actors::HostId>& hosts,
+                            const char* what) {
+  const auto take = [&hosts](const std::vector<std::string>& names) {
+    for (const std::string& name : names)
+      hosts.push_back({name});
+  };
+  return command.add_option_function<std::vector<std::string>>("host", take, what);
+}
+
 void on_pool(CLI::App& command, int& exit_code, Needs needs,
              std::function<int(const PoolAddress&)> action) {
   const auto given = add_pool_options(command);

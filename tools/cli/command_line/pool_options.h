@@ -6,6 +6,7 @@
 #include <memory>
 
 #include "tools/base/find_pool.h"
+#include "tools/cli/operation.h"
 
 namespace tools::cli {
 
@@ -42,6 +43,21 @@ void on_pool(CLI::App& command, int& exit_code, Needs needs, const std::shared_p
     return action(*options);
   });
 }
+
+/// Lets the command send a request to the controller, and print its progress. Returns the request,
+/// for the command's options to fill.
+template <class Request>
+Request& sends(CLI::App& command, int& exit_code) {
+  const auto request = std::make_shared<Request>();
+  on_pool(command, exit_code, Needs::controller, [&command, request](const PoolAddress& pool) {
+    return run_command(words_of(command), pool.socket, *request);
+  });
+  return *request;
+}
+
+/// Declares the names of hosts.
+CLI::Option* add_host_names(CLI::App& command, std::vector<actors::HostId>& hosts,
+                            const char* what);
 
 // Each of these declares the commands of its file. Their callbacks set the exit code.
 void add_set_up_commands(CLI::App& app, int& exit_code);

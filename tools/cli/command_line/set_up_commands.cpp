@@ -166,14 +166,18 @@ void add_power_test(CLI::App& app, int& exit_code) {
   CLI::App& power = add_command(app, kSetUp, "power", "Tests that hosts can sleep and wake",
                                 "Example: nemuri power test --all-empty");
   power.require_subcommand(1);
-  auto options = std::make_shared<TestOptions>();
   CLI::App& command = add_command(
       power, kSetUp, "test", "Puts empty hosts to sleep and wakes them again, one after the other",
       "Example: nemuri power test server1\n"
       "Exit codes: 0 every host slept and woke, 1 one did not, 2 wrong usage.");
-  command.add_option("host", options->hosts, "Names of hosts without VMs");
-  command.add_flag("--all-empty", options->all_empty, "Test all hosts without VMs that may sleep");
-  on_pool(command, exit_code, Needs::controller, options, cli::test_power);
+  auto& request = sends<api::TestWake>(command, exit_code);
+  request.wait = true;
+  add_host_names(command, request.hosts, "Names of hosts without VMs");
+  command.add_flag("--all-empty", request.all_empty, "Test all hosts without VMs that may sleep");
+  command.parse_complete_callback([&request] {
+    if (request.hosts.empty() != request.all_empty)
+      throw CLI::ValidationError{"give either the names of hosts, or --all-empty"};
+  });
 }
 
 void add_settings(CLI::App& app, int& exit_code) {

@@ -16,23 +16,28 @@ void on_status(CLI::App& command, int& exit_code, const std::shared_ptr<StatusOp
   on_pool(command, exit_code, Needs::controller, options, action);
 }
 
+void on_tables(CLI::App& command, int& exit_code, const std::shared_ptr<StatusOptions>& options,
+               int (*action)(const StatusOptions&)) {
+  command.add_flag("--wide", options->wide, "Show all rows and columns, and break no line");
+  on_status(command, exit_code, options, action);
+}
+
 void add_status(CLI::App& app, int& exit_code) {
   auto options = std::make_shared<StatusOptions>();
   CLI::App& command = add_command(
-      app, kWatch, "status",
-      "Shows the state, load and memory of hosts and VMs, and what each waits for",
+      app, kWatch, "status", "Shows the hosts, and the VMs that move, wait or need attention",
       "Example: nemuri status --json | python3 -m json.tool\n"
       "MEMORY of a host: what its VMs have or use, and the most that nemuri admits there.");
   command.add_flag("--power", options->power, "Show how reliably and how fast each host wakes");
   command.add_flag("--meters", options->meters, "Show what each watt meter reads, or why it fails");
-  on_status(command, exit_code, options, cli::status);
+  on_tables(command, exit_code, options, cli::status);
 }
 
 void add_lists(CLI::App& app, int& exit_code) {
-  on_status(add_command(*app.get_subcommand("vm"), kVms, "list",
+  on_tables(add_command(*app.get_subcommand("vm"), kVms, "list",
                         "Lists the VMs, also those that are shut off", "Example: nemuri vm list"),
             exit_code, std::make_shared<StatusOptions>(), cli::list_vms);
-  on_status(add_command(*app.get_subcommand("host"), kHosts, "list", "Lists the hosts",
+  on_tables(add_command(*app.get_subcommand("host"), kHosts, "list", "Lists the hosts",
                         "Example: nemuri host list"),
             exit_code, std::make_shared<StatusOptions>(), cli::list_hosts);
 }

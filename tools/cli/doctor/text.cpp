@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <map>
 
+#include "actors/api/protocol.h"
 #include "actors/base/text.h"
 
 namespace doctor {
@@ -18,9 +19,23 @@ namespace {
 constexpr std::size_t kGap = 2;
 
 struct Unseen {
-  HostId host;
-  std::string why;
+  HostId host{};
+  std::string why{};
   static void fields(auto& archive, auto& self) { archive("host", self.host)("why", self.why); }
+};
+
+/// The output of `nemuri doctor --json`.
+struct Diagnosis {
+  static constexpr std::string_view kKind = "doctor";
+  std::vector<Row> vms{};
+  std::vector<std::string> advice{};      ///< about the set-up of the pool
+  std::string no_redis{};                 ///< why Redis did not answer; empty: it did
+  std::vector<Unseen> unseen{};           ///< the hosts whose libvirt did not answer
+  std::map<HostId, std::string> sleep{};  ///< how each host sleeps, for people
+  static void fields(auto& archive, auto& self) {
+    archive("vms", self.vms)("advice", self.advice)("no_redis", self.no_redis);
+    archive("unseen", self.unseen)("sleep", self.sleep);
+  }
 };
 
 std::string_view word_of(Answer answer) {
@@ -116,17 +131,12 @@ std::string as_text(const PoolSeen& pool, const std::vector<Row>& rows) {
 }
 
 std::string as_json(const PoolSeen& pool, const std::vector<Row>& rows) {
-  std::vector<Unseen> unseen;
-  for (const HostSeen& host : pool.hosts)
-    if (!host.seen()) unseen.push_back({host.host, host.why_unseen});
-  std::map<HostId, std::string> sleep;
-  for (const HostSeen& host : pool.hosts)
-    if (!host.sleep.empty()) sleep[host.host] = host.sleep;
-  std::string out;
-  actors::Writer writer{out};
-  writer("type", std::string{"doctor"})("vms", rows)("unseen", unseen)("sleep", sleep);
-  writer("advice", pool.advice)("no_redis", pool.why_no_redis).end();
-  return out + "\n";
+  Diagnosis out{rows, pool.advice, pool.why_no_redis};
+  for (const HostSeen& host : pool.hosts) {
+    if (!host.seen()) out.unseen.push_back({host.host, host.why_unseen});
+    if (!host.sleep.empty()) out.sleep[host.host] = host.sleep;
+  }
+  return actors::api::answer_line(out) + "\n";
 }
 
 }  // namespace doctor

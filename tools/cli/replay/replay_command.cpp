@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <cstdio>
 #include <memory>
-#include <nlohmann/json.hpp>
 #include <set>
 #include <utility>
 
@@ -16,6 +15,7 @@
 #include "drivers/redis/long_entries.h"
 #include "tools/base/load_config.h"
 #include "tools/cli/commands.h"
+#include "tools/cli/json_output.h"
 #include "tools/cli/replay/journal_source.h"
 #include "tools/cli/replay/recorded_loads.h"
 #include "tools/daemon/simulation_setup.h"
@@ -112,12 +112,7 @@ int report(const actors::Difference& different, bool json) {
   };
   const std::string journal = part(different.journal), replay = part(different.replay);
   if (json)
-    fmt::print("{}\n", actors::print_json({{"type", "replay"},
-                                           {"identical", false},
-                                           {"turn", different.turn},
-                                           {"what", different.what},
-                                           {"journal", journal},
-                                           {"replay", replay}}));
+    print_answer(ReplayDifference{false, different.turn, different.what, journal, replay});
   else
     fmt::print("turn {}: {} differs\n  journal: {}\n  replay:  {}\n", different.turn,
                different.what, journal, replay);
@@ -126,13 +121,9 @@ int report(const actors::Difference& different, bool json) {
 
 void say_identical(const actors::Replay& replay, const ChosenRuns& runs, bool json) {
   if (json)
-    return fmt::print("{}\n", actors::print_json({{"type", "replay"},
-                                                  {"identical", true},
-                                                  {"turns", replay.turns()},
-                                                  {"entries", runs.entries.size()},
-                                                  {"states", replay.states()},
-                                                  {"skipped_turns", replay.passed_over()},
-                                                  {"runs_left_out", runs.left_out.size()}}));
+    return void(print_answer(ReplayIdentical{true, replay.turns(), std::ssize(runs.entries),
+                                             replay.states(), replay.passed_over(),
+                                             std::ssize(runs.left_out)}));
   fmt::print("{} turns of {} entries replayed, {} states compared: identical\n", replay.turns(),
              runs.entries.size(), replay.states());
   if (replay.holes() > 0)
@@ -150,7 +141,7 @@ int print_tail(const std::vector<JournalEntry>& entries, const TailOptions& opti
   bool any = false;
   for (const JournalEntry& entry : entries)
     for (const actors::Change& change : entry.changes)
-      any |= print_line(options, tail_line(entry, change));
+      any |= print_line(options, api::answer_line(tail_line(entry, change)));
   if (any || options.vm.empty()) return 0;
   return fail("replay", "the journal has no line about a VM '" + options.vm + "'");
 }

@@ -7,7 +7,6 @@
 
 #include <filesystem>
 #include <fstream>
-#include <nlohmann/json.hpp>
 
 #include "actors/base/json_text.h"
 #include "drivers/config/edit.h"
@@ -179,9 +178,9 @@ int set_dry_run(const std::string& config, bool on) {
   const auto read = drivers::config::read(text.value());
   const auto* known = std::get_if<drivers::config::Loaded>(&read);
   if (known != nullptr)
-    if (const auto standby = ask(known->drivers.tail_socket(), {{"op", "controllers"}});
-        standby.ok())
-      return fail("pool dry-run", "type this on the leader; " + standby.value().value("why", ""));
+    if (const auto standby = ask(known->drivers.tail_socket(), api::GetControllers{});
+        standby.ok() && standby.value().state != api::ControllerRole::leader)
+      return fail("pool dry-run", "type this on the leader; " + standby.value().why);
   const auto written = write_settings(
       config, without_key(text.value(), "dry_run") + (on ? "dry_run: true\n" : "dry_run: false\n"));
   if (!written.ok()) return fail("pool dry-run", written.error().detail);

@@ -1,7 +1,6 @@
 // nemuri host add and nemuri host remove. drivers/member.h describes a join.
 #include <fmt/format.h>
 
-#include <nlohmann/json.hpp>
 #include <thread>
 
 #include "actors/base/json.h"
@@ -30,8 +29,8 @@ Result<drivers::redis::Value> ask_redis(const Loaded& config, const Words& words
 }
 
 // A standby's own answer names the leader.
-Result<actors::Json> ask_controller(const Loaded& config, const char* op) {
-  auto answer = ask(config.drivers.tail_socket(), {{"op", op}});
+Result<api::Status> ask_controller(const Loaded& config) {
+  auto answer = ask(config.drivers.tail_socket(), api::GetStatus{});
   if (answer.ok() || answer.error().code == Errc::refused) return answer;
   return Error{Errc::unreachable, "the controller does not run; type: systemctl start nemuri"};
 }
@@ -53,7 +52,7 @@ std::optional<std::string> why_none_can_join(const MemberOptions& options, const
 Result<std::string> invite(const Loaded& config, const drivers::Invitation& invitation) {
   constexpr const char* kSeconds = "3600";
   const std::string& state_dir = config.drivers.state_dir;
-  if (const auto leads = ask_controller(config, "meters"); !leads.ok()) return leads.error();
+  if (const auto leads = ask_controller(config); !leads.ok()) return leads.error();
   auto digest = drivers::pki::own_certificate(state_dir + drivers::redis::kCertificate);
   if (!digest.ok()) return digest;
   const std::string token = drivers::pki::random_hex(16) + digest.value();
@@ -65,21 +64,23 @@ Result<std::string> invite(const Loaded& config, const drivers::Invitation& invi
 
 // Once the host has left the pool, nemuri can no longer wake it or finish its migrations.
 std::optional<std::string> why_host_must_stay(const Loaded& config, const std::string& name) {
-  const auto status = ask_controller(config, "status");
+  const auto status = ask_controller(config);
   if (!status.ok()) return status.error().detail;
-  std::string state;
-  for (const actors::Json& host : status.value().value("hosts", actors::Json::array()))
-    if (host.value("name", "") == name) state = host.value("state", "");
-  if (state == "asleep" || state == "suspending" || state == "waking")
-    return name + " is " + state + "; first type: nemuri maintenance " + name;
-  for (const actors::Json& vm : status.value().value("vms", actors::Json::array()))
-    if (vm.value("host", "") == name || vm.value("target", "") == name)
+  using enum actors::HostState;
+  const actors::HostId id{name};
+  actors::HostState state = unreachable;
+  for (const api::HostStatus& host : status.value().hosts)
+    if (host.name == id) state = host.state;
+  if (state == asleep || state == suspending || state == waking)
+    return fmt::format("{0} is {1}; first type: nemuri maintenance {0}", name, name_of(state));
+  for (const api::VmStatus& vm : status.value().vms)
+    if (vm.host == id || vm.target == id)
       return fmt::format("{0} has VMs; first type: nemuri {1} {0}", name,
-                         state == "awake" ? "maintenance" : "recover");
-  if (state != "awake")
+                         state == awake ? "maintenance" : "recover");
+  if (state != awake)
     fmt::print(stderr, "{} does not answer, so nemuri cannot check that it has no VMs.\n", name);
-  for (const actors::Json& vm : status.value().value("shut_off", actors::Json::array()))
-    if (state == "awake" && vm.value("host", "") == name)
+  for (const api::InactiveVmStatus& vm : status.value().shut_off)
+    if (state == awake && vm.host == id)
       return fmt::format(
           "{0} defines VMs that are shut off; to move them, type: nemuri maintenance {0} && nemuri "
           "recover {0}",

@@ -7,7 +7,6 @@
 
 #include <algorithm>
 #include <filesystem>
-#include <nlohmann/json.hpp>
 #include <thread>
 
 #include "drivers/config/edit.h"
@@ -79,8 +78,7 @@ std::string owner_of(const std::string& folder) {
 // A controller that runs has the leader's files. Otherwise ours may be outdated.
 bool has_newest_files(const Loaded& config) {
   using namespace drivers::redis;
-  for (const char* op : {"meters", "controllers"})
-    if (ask(config.drivers.tail_socket(), {{"op", op}}).ok()) return true;
+  if (ask(config.drivers.tail_socket(), api::GetControllers{}).ok()) return true;
   const auto redis = endpoint_of(config.drivers, config.settings.pool);
   const auto leader = redis.ok()
                           ? ask_once(redis.value(), {"GET", Keys{config.settings.pool}.leader()})
@@ -122,12 +120,13 @@ std::optional<std::string> why_no_standby(const StandbyOptions& options, const L
 void wake_hosts(const Loaded& config) {
   std::this_thread::sleep_for(std::chrono::seconds{2});  // the controller has just started
   const std::string socket = config.drivers.tail_socket();
-  auto answer = ask(socket, {{"op", "status"}});
-  actors::Json asleep = actors::Json::array();
-  for (const actors::Json& host : answer.ok() ? answer.value()["hosts"] : actors::Json::array())
-    if (host["state"] == "asleep" || host["state"] == "suspending") asleep.push_back(host["name"]);
-  if (answer.ok()) answer = ask(command_socket(socket), {{"op", "want"}, {"hosts", asleep}});
-  if (!answer.ok())
+  const auto status = ask(socket, api::GetStatus{});
+  std::vector<actors::HostId> asleep;
+  if (status.ok())
+    for (const api::HostStatus& host : status.value().hosts)
+      if (host.state == actors::HostState::asleep || host.state == actors::HostState::suspending)
+        asleep.push_back(host.name);
+  if (!status.ok() || !ask(command_socket(socket), api::Wake{{}, asleep}).ok())
     fmt::print(stderr,
                "When the controller runs, type `nemuri wake --all`, so that all hosts learn of the "
                "standby.\n");

@@ -223,7 +223,8 @@ void Executor::start(const Case& one, const Step& step, const Done& done) {
   } else {
     const Definition& definition = one.definitions.at(step.from);
     const actors::Kib memory = drivers::xml::read_domain(definition.xml)->requirements.memory;
-    tools_.controller.create({one.vm, step.host, definition.name, memory}, definition.xml);
+    tools_.controller.keep_definition(one.vm, definition.xml);
+    tools_.controller.command(input::CreateAsked{one.vm, step.host, definition.name, memory});
   }
   const Done finish = step.action == Action::start ? done : with_autostart(one, step, done);
   wait_until([this] { return started_.has_value(); }, "it has not started in time",

@@ -45,7 +45,7 @@ class Facts {
     vm.work = work_on(pool_, one.vm, dead_);
     vm.leaving = was_left_behind(one.vm) ? std::nullopt : leaving_;
     vm.room = room_for(one);
-    one.verdict = recover::judge(vm, question_.wishes);
+    one.verdict = recover::judge(vm, question_.options);
     reserve(one);
   }
 

@@ -21,14 +21,15 @@ std::string hosts_of(const Copies& copies) {
 
 class Judge {
  public:
-  Judge(const Picture& vm, const Wishes& wishes) : vm_(vm), wishes_(wishes), plan_(vm, wishes) {}
+  Judge(const Picture& vm, const Options& options)
+      : vm_(vm), options_(options), plan_(vm, options) {}
 
   Verdict verdict() const {
     if (const auto no = why_wait()) return *no;
-    if (wishes_.keep && !find_on(all_, wishes_.keep))
-      return plan_.refuse("has no copy on {}, so check --keep.", wishes_.keep->text);
+    if (options_.keep && !find_on(all_, options_.keep))
+      return plan_.refuse("has no copy on {}, so check --keep.", options_.keep->text);
     if (complete_.size() == 1 && !senders_.empty() && !executes(complete_[0]->state) &&
-        !wishes_.keep)
+        !options_.keep)
       return give_up(
           fmt::format("is paused on {}, and {} may have the rest of its memory. An I/O "
                       "error can cause this, so check the storage.",
@@ -49,7 +50,7 @@ class Judge {
           "`nemuri "
           "maintenance --no-wait {0}`, and try again.",
           vm_.silent->text);
-    if (vm_.unlisted && complete_.empty() && !wishes_.host_is_off)
+    if (vm_.unlisted && complete_.empty() && !options_.host_is_off)
       return plan_.refuse(
           "may run on {0}, which conf.yaml no longer names. If {0} is off, add "
           "--host-is-off.",
@@ -66,13 +67,13 @@ class Judge {
   // A paused copy has memory that is older than the disks.
   Verdict runs_twice() const {
     const Copies running = plan_.where(actors::ports::executes);
-    const Seen* kept = find_on(complete_, wishes_.keep);
+    const Seen* kept = find_on(complete_, options_.keep);
     if (kept && !executes(kept->state) && !running.empty())
       return plan_.refuse(
           "has run on {} while it was paused on {}. The old memory of the paused copy "
           "would destroy its disks, so keep the copy that runs.",
           hosts_of(running), kept->host.text);
-    if (!wishes_.keep && running.size() == 1 && parts_.empty()) kept = running[0];
+    if (!options_.keep && running.size() == 1 && parts_.empty()) kept = running[0];
     if (kept)
       return plan_.keep_only(*kept, plan_.say("has complete copies on {}. The copy on {} stays. {}",
                                               hosts_of(complete_), kept->host.text, kCheckDisks));
@@ -96,7 +97,7 @@ class Judge {
       return plan_.keep_only(
           copy, plan_.say("{}, so its definitions on other hosts are outdated.", there));
     if (copy.persistent) return plan_.say("{}, and needs no recovery.", there);
-    if (wishes_.keep)
+    if (options_.keep)
       return plan_.keep_only(copy, plan_.say("{} without a permanent definition.", there));
     return plan_.say("{}, and needs no recovery; --keep {} would give it a permanent definition.",
                      there, copy.host.text);
@@ -106,12 +107,12 @@ class Judge {
   Verdict runs_beside_parts() const {
     const Seen& whole = *complete_[0];
     const auto failed = [](const Seen* part) { return is_failed(part->state); };
-    if (wishes_.keep == whole.host ||
-        (!wishes_.keep && !is_pair() && std::ranges::all_of(parts_, failed)))
+    if (options_.keep == whole.host ||
+        (!options_.keep && !is_pair() && std::ranges::all_of(parts_, failed)))
       return plan_.keep_only(
           whole, plan_.say("is complete on {}, so nobody needs the memory on {}.", whole.host.text,
                            hosts_of(parts_)));
-    if (is_pair() && find_on(parts_, wishes_.keep))
+    if (is_pair() && find_on(parts_, options_.keep))
       return {plan_
                   .say("migrates between {}, and has a second copy on {}. {}", hosts_of(parts_),
                        whole.host.text, kCheckDisks)
@@ -150,8 +151,8 @@ class Judge {
     const auto move = fmt::format("migration from {} to {}", source.host.text, target.host.text);
     if (!actors::is_broken(source.state, target.state) && !vm_.stranded)
       return plan_.refuse("is in a {} that still works. Wait for the end.", move);
-    if (wishes_.give_up) return give_up("is in a broken " + move + ".");
-    if (vm_.ran_elsewhere && !find_on(parts_, wishes_.keep))
+    if (options_.give_up) return give_up("is in a broken " + move + ".");
+    if (vm_.ran_elsewhere && !find_on(parts_, options_.keep))
       return plan_.refuse(
           "has run on a third host during its {}, so its memory is older than its disks. "
           "Add --give-up to boot it from its disks. Only if that host lies, add --keep "
@@ -165,7 +166,7 @@ class Judge {
 
   /// `what`: why nemuri is not sure that the VM is lost.
   Verdict give_up(const std::string& what) const {
-    if (wishes_.give_up) return plan_.boot(plan_.say("{} You give up its memory.", what));
+    if (options_.give_up) return plan_.boot(plan_.say("{} You give up its memory.", what));
     return plan_.refuse(
         "{} If nothing changes for some minutes, add --give-up: the VM then loses its "
         "memory, and boots from its disks.",
@@ -173,7 +174,7 @@ class Judge {
   }
 
   const Picture& vm_;
-  const Wishes& wishes_;
+  const Options& options_;
   Planner plan_;
   Copies all_ = plan_.where([](DomainState) { return true; });
   Copies complete_ = plan_.where(actors::ports::runs_here);
@@ -182,8 +183,8 @@ class Judge {
 
 }  // namespace
 
-Verdict judge(const Picture& vm, const Wishes& wishes) {
-  return Judge{vm, wishes}.verdict();
+Verdict judge(const Picture& vm, const Options& options) {
+  return Judge{vm, options}.verdict();
 }
 
 }  // namespace recover

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "actors/api/requests.h"
 #include "actors/inventory/vm_entry.h"
 #include "actors/ports/host_wake.h"
 
@@ -53,15 +54,7 @@ struct Picture {
   std::optional<HostId> room{};     ///< a host that can take the VM
 };
 
-/// The operator's options.
-struct Wishes {
-  std::optional<HostId> keep{}, on{};
-  bool give_up = false, host_is_off = false;
-  static void fields(auto& archive, auto& self) {
-    archive("keep", self.keep)("on", self.on)("give_up", self.give_up);
-    archive("host_is_off", self.host_is_off);
-  }
-};
+using Options = actors::api::RepairOptions;
 
 enum class Action {
   resume,    ///< the postcopy from `from` to `host`
@@ -86,7 +79,7 @@ struct Verdict {
   bool refused = false;  ///< something is wrong, and `why` says what is missing to repair it
 };
 
-Verdict judge(const Picture& vm, const Wishes& wishes);
+Verdict judge(const Picture& vm, const Options& options);
 
 struct HostPicture {
   std::string name;
@@ -104,7 +97,7 @@ struct HostVerdict {
   std::string why;
 };
 
-HostVerdict judge(const HostPicture& host, const Wishes& wishes);
+HostVerdict judge(const HostPicture& host, const Options& options);
 
 // These are in words.cpp.
 std::string to_text(const Seen& copy);

@@ -3,10 +3,10 @@
 
 namespace recover {
 
-HostVerdict judge(const HostPicture& host, const Wishes& wishes) {
+HostVerdict judge(const HostPicture& host, const Options& options) {
   using actors::ports::Power;
   const auto is = [&](Life life, const char* why) { return HostVerdict{life, host.name + why}; };
-  if (host.connected && wishes.host_is_off)
+  if (host.connected && options.host_is_off)
     return is(Life::unclear, " is not off: its libvirt answers.");
   if (host.connected) return is(Life::answers, " answers.");
   if (host.agent_reports)
@@ -16,14 +16,14 @@ HostVerdict judge(const HostPicture& host, const Wishes& wishes) {
               " is being woken. Wait for the result; a maintenance prevents the next attempt.");
   if (host.power == Power::on)
     return is(Life::unclear, " is on, says its BMC, so its VMs may still run. Switch it off.");
-  if (host.sleeps && !wishes.host_is_off)
+  if (host.sleeps && !options.host_is_off)
     return is(Life::sleeps, " sleeps, and needs no recovery.");
   if (host.power == Power::asleep)
     return is(Life::unclear,
               " is suspended, says its BMC, so its VMs may continue. Switch it off.");
   if (host.known_dead) return is(Life::dead, " already counts as dead.");
   if (host.power == Power::off && host.powers_off) return is(Life::dead, " is off, says its BMC.");
-  if (wishes.host_is_off) return is(Life::dead, " does not answer, and you say that it is off.");
+  if (options.host_is_off) return is(Life::dead, " does not answer, and you say that it is off.");
   return is(Life::unclear,
             " does not answer, but no BMC proves that it is off, so its VMs may still run. Cut its "
             "power, then add --host-is-off.");

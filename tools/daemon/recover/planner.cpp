@@ -61,7 +61,7 @@ Verdict Planner::boot(Verdict out) const {
 }
 
 Copies Planner::candidates() const {
-  if (wishes_.keep) return {find_on(all_, wishes_.keep)};
+  if (options_.keep) return {find_on(all_, options_.keep)};
   if (senders_.size() == 1) return {senders_.front()};
   Copies out;
   for (const Seen* copy : all_)
@@ -74,7 +74,7 @@ Copies Planner::candidates() const {
 }
 
 bool Planner::agree(const Copies& copies) const {
-  const bool with_kept = vm_.kept_from_dead && !wishes_.keep && senders_.empty();
+  const bool with_kept = vm_.kept_from_dead && !options_.keep && senders_.empty();
   if (copies.size() + (with_kept ? 1 : 0) < 2) return true;
   const auto& first = with_kept ? vm_.kept : copies[0]->definition;
   return std::ranges::all_of(copies, [&](const Seen* copy) {
@@ -85,21 +85,21 @@ bool Planner::agree(const Copies& copies) const {
 // Leaves exactly one definition of a VM that has no usable memory.
 Verdict Planner::settle(Verdict out, bool starts) const {
   const Copies current = candidates();
-  if (!agree(current) && !(vm_.kept_from_dead && wishes_.on))
+  if (!agree(current) && !(vm_.kept_from_dead && options_.on))
     return refuse(
         "has several definitions, and nemuri cannot tell which one names its current "
         "disks. Add --keep HOST.{}",
         vm_.kept_from_dead ? " For the one of the dead host, add --on HOST." : "");
-  const bool from_dead = vm_.kept_from_dead && !wishes_.keep && senders_.empty();
+  const bool from_dead = vm_.kept_from_dead && !options_.keep && senders_.empty();
   const Seen* best = current.empty() || from_dead ? nullptr : current[0];
   destroy_all_but(nullptr, out);
-  const bool stays = best && best->host == wishes_.on.value_or(best->host) &&
+  const bool stays = best && best->host == options_.on.value_or(best->host) &&
                      best->host != vm_.leaving && !(starts && best->in_maintenance);
   if (stays && best->persistent && !best->old) return use_own(*best, std::move(out), starts);
   return use_new(best,
-                 stays        ? best->host
-                 : wishes_.on ? wishes_.on
-                              : vm_.room,
+                 stays         ? best->host
+                 : options_.on ? options_.on
+                               : vm_.room,
                  std::move(out), starts);
 }
 
@@ -126,7 +126,7 @@ std::optional<Verdict> Planner::why_not_new(const Seen* best,
                                : "If a host's definition names its disks, add --keep HOST.");
   if (best && best->saved && !best->old)
     return refuse("has saved memory on {}, which cannot move. Start it there first.", from.text);
-  if (!definition->tie.empty() && to != from && !wishes_.on)
+  if (!definition->tie.empty() && to != from && !options_.on)
     return refuse(
         "is not moved from {0}, because it {1}. nemuri copies no files. Once another "
         "host has all that it needs, type `nemuri recover {2} --on HOST`.",

@@ -14,7 +14,7 @@ const Seen* find_on(const Copies& copies, const std::optional<HostId>& host);
 
 class Planner {
  public:
-  Planner(const Picture& vm, const Wishes& wishes) : vm_(vm), wishes_(wishes) {}
+  Planner(const Picture& vm, const Options& options) : vm_(vm), options_(options) {}
 
   Copies where(bool (*is_so)(DomainState)) const {
     Copies out;
@@ -55,7 +55,7 @@ class Planner {
                   bool starts) const;
 
   const Picture& vm_;
-  const Wishes& wishes_;
+  const Options& options_;
   Copies all_ = where([](DomainState) { return true; });
   Copies senders_ = where(actors::has_switched);
 };

@@ -2,6 +2,7 @@
 // there, confirms it, and polls until it is carried out.
 #pragma once
 
+#include "actors/commands/commands.h"
 #include "tools/daemon/recover/executor.h"
 #include "tools/daemon/recover/keeper.h"
 
@@ -17,21 +18,17 @@ class Service {
   /// `wall`: the time since 1970.
   void tick(reactor::Duration wall);
   void note(const actors::Change& change) { executor_.note(change); }
-  /// Takes and returns a line of JSON. None: the request is not for `nemuri recover`.
-  std::optional<std::string> answer(const std::string& text);
-  /// The VMs that ran on a dead host, and that no host has since. As `shut_off` in the status.
-  actors::Json unrecovered() const;
+  actors::commands::Decision accept(const actors::api::Recover& request);
+  actors::commands::Decision accept(const actors::api::Repair& request);
+  /// The VMs that ran on a dead host, and that no host has since.
+  std::vector<actors::api::InactiveVmStatus> unrecovered() const;
 
  private:
-  struct Request;
   struct Job {
     Question question;
     std::optional<Findings> findings{};
     std::optional<Progress> progress{};
   };
-
-  reactor::Result<actors::Json> answer(const Request& request);
-  reactor::Result<actors::Json> begin(const Request& request);
 
   Definitions definitions_;
   Tools tools_;

@@ -4,6 +4,7 @@
 
 #include "actors/base/text.h"
 #include "actors/policy/filters.h"
+#include "actors/pool/vm_lookup.h"
 
 namespace recover {
 
@@ -14,17 +15,19 @@ using reactor::Error;
 namespace {
 
 // A deleted VM counts only if no other VM has its name.
-std::set<VmId> vms_called(const Tools& tools, const std::string& name) {
-  const auto uuid = VmId::parse(name);
-  std::set<VmId> found, deleted;
+reactor::Result<VmId> vm_called(const Tools& tools, const std::string& name) {
+  actors::VmNames known, deleted;
   for (const auto& [id, vm] : tools.pool().inventory.all()) {
-    const auto has_name = [&](const auto& copy) { return copy.second.name == name; };
-    const bool saved = vm.operation && vm.operation->saved.name == name;
-    if (uuid ? id == *uuid : saved || std::ranges::any_of(vm.copies, has_name)) found.insert(id);
+    known.emplace_back(id, vm.operation ? vm.operation->saved.name : id.text());
+    for (const auto& [host, copy] : vm.copies)
+      known.emplace_back(id, copy.name);
   }
   for (const auto& [id, kept] : tools.definitions.all())
-    if (uuid ? id == *uuid : kept.name == name) (kept.gone_at ? deleted : found).insert(id);
-  return found.empty() ? deleted : found;
+    (kept.gone_at ? deleted : known).emplace_back(id, kept.name);
+  for (const actors::VmNames* names : {&known, &deleted})
+    if (auto vm = actors::find_vm(*names, name); vm.ok() || vm.error().code != Errc::vanished)
+      return vm;
+  return Error{Errc::refused, "no host or VM is called " + actors::in_quotes(name)};
 }
 
 std::set<VmId> vms_of(const Tools& tools, const HostId& host, Life life) {
@@ -42,20 +45,19 @@ std::set<VmId> vms_of(const Tools& tools, const HostId& host, Life life) {
 }  // namespace
 
 reactor::Result<Question> question_about(const Tools& tools, const std::string& name,
-                                         const Wishes& wishes) {
+                                         const Options& options) {
   const actors::Pool& pool = tools.pool();
   const auto no = [](std::string why) { return Error{Errc::refused, std::move(why)}; };
-  if (wishes.on && (!pool.hosts.contains(*wishes.on) || !wait_for(pool.hosts.at(*wishes.on))))
-    return no(actors::as_name(wishes.on->text) + " is not in the pool, or cannot take VMs now");
+  if (options.on && (!pool.hosts.contains(*options.on) || !wait_for(pool.hosts.at(*options.on))))
+    return no(actors::as_name(options.on->text) + " is not in the pool, or cannot take VMs now");
   if (pool.hosts.contains(HostId{name})) {
-    if (!wishes.keep && !wishes.on && !wishes.give_up) return Question{HostId{name}, {}, wishes};
+    if (!options.keep && !options.on && !options.give_up)
+      return Question{HostId{name}, {}, options};
     return no(name + " is a host, but --keep, --on and --give-up are for one VM");
   }
-  const std::set<VmId> vms = vms_called(tools, name);
-  if (vms.size() == 1) return Question{{}, *vms.begin(), wishes};
-  if (vms.empty()) return no("no host or VM is called " + actors::in_quotes(name));
-  return no("several VMs are called " + actors::in_quotes(name) + "; give a UUID, such as " +
-            vms.begin()->text());
+  const auto vm = vm_called(tools, name);
+  if (!vm.ok()) return vm.error();
+  return Question{{}, vm.value(), options};
 }
 
 void Surveyor::look(Question question, Done done) {
@@ -66,7 +68,7 @@ void Surveyor::look(Question question, Done done) {
     const auto power = read.ok() ? std::optional{read.value()} : std::nullopt;
     const HostPicture picture = picture_of(tools_, *look->question.host, power);
     Findings& out = look->findings;
-    out.life = judge(picture, look->question.wishes);
+    out.life = judge(picture, look->question.options);
     out.declares_dead = out.life.life == Life::dead && !picture.known_dead;
     out.life.life == Life::dead || out.life.life == Life::answers ? begin(look) : finish(look);
   });

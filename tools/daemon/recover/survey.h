@@ -20,7 +20,7 @@ struct Tools {
 struct Question {
   std::optional<HostId> host{};  ///< none: the question is about `vm`
   VmId vm{};
-  Wishes wishes{};
+  Options options{};
   std::map<VmId, HostId> rooms{};  ///< the hosts that an earlier look has chosen
 };
 
@@ -40,7 +40,7 @@ struct Findings {
 
 /// Finds the host or VM with this name or UUID. Errors: refused.
 reactor::Result<Question> question_about(const Tools& tools, const std::string& name,
-                                         const Wishes& wishes);
+                                         const Options& options);
 /// `dead`: a host that is about to be declared dead.
 Work work_on(const actors::Pool& pool, const VmId& vm, const std::optional<HostId>& dead);
 

@@ -149,9 +149,10 @@ void Shadow::start_vm(std::size_t vm, const actors::HostId& real_host) {
   const bool pinned = std::ranges::count(model.labels, actors::ports::kLeaveAlone) > 0;
   const actors::HostView* best = pinned ? nullptr : cluster.place(sim::requirements_of(id, model));
   run_->world().wish(vm, sim::Wish::runs);
-  run_->simulation->controller().create(
-      {id, best ? best->host->name() : real_host, model.name, model.memory},
-      sim::definition_of(id));
+  actors::Controller& controller = run_->simulation->controller();
+  controller.keep_definition(id, sim::definition_of(id));
+  controller.command(actors::input::CreateAsked{id, best ? best->host->name() : real_host,
+                                                model.name, model.memory});
 }
 
 // A VM that migrates in the shadow ends when it has arrived.

@@ -61,7 +61,9 @@ void Simulation::start_controller() {
                                 .journaled = options_.journal,
                                 .changed = if_current([this](const auto& line) { read(line); }),
                                 .policies = options_.policies};
-  if (options_.tail) setup.tail = if_current(options_.tail);
+  if (options_.tail)
+    setup.tail =
+        if_current([this](const auto& line) { options_.tail(actors::api::answer_line(line)); });
   controller_ = std::make_unique<actors::Controller>(loop_, ports_->ports(), std::move(setup));
   relay_.set(controller_.get(), controller_.get());
   running_ = true;

@@ -1,0 +1,79 @@
+// What the controller tells while things happen: the tail, and the progress of a command.
+#pragma once
+
+#include "actors/api/protocol.h"
+#include "actors/messages/change.h"
+#include "actors/ports/facts.h"
+
+namespace actors::api {
+
+/// One line of `nemuri tail --json` and of `nemuri replay --tail --json`.
+struct TailLine : Change {
+  static constexpr auto kKind = "change"sv;
+  Duration wall{};        ///< since 1970
+  reactor::Instant t{};   ///< on the controller's own clock
+  std::int64_t turn = 0;  ///< its number in the journal
+  std::string text{};     ///< the reason, for people
+  static void fields(auto& archive, auto& self) {
+    Change::fields(archive, self);
+    archive("wall_ms", self.wall)("t_ms", self.t)("turn", self.turn)("text", self.text);
+  }
+};
+
+struct FoundCopy {
+  HostId host{};
+  ports::DomainState state{};
+  std::string text{};  ///< the state and the disks, for people
+  static void fields(auto& archive, auto& self) {
+    archive("host", self.host)("state", self.state)("text", self.text);
+  }
+};
+
+struct VmRepair {
+  VmId id{};
+  std::string name{};
+  std::string why{};     ///< what nemuri has concluded
+  bool refused = false;  ///< nemuri is not sure enough to repair the VM
+  std::vector<FoundCopy> copies{};
+  std::vector<std::string> steps{};  ///< what nemuri would do
+  static void fields(auto& archive, auto& self) {
+    archive("id", self.id)("name", self.name)("why", self.why)("refused", self.refused);
+    archive("copies", self.copies)("steps", self.steps);
+  }
+};
+
+/// The output of `nemuri recover --json`.
+struct RepairPlan {
+  static constexpr auto kKind = "plan"sv;
+  std::string id{};                   ///< for the request `repair`
+  std::optional<std::string> host{};  ///< what nemuri has concluded about the host
+  std::vector<VmRepair> vms{};
+  bool acts = false;     ///< there is something to confirm
+  bool refused = false;  ///< something stays broken
+  static void fields(auto& archive, auto& self) {
+    archive("id", self.id)("host", self.host)("vms", self.vms)("acts", self.acts);
+    archive("refused", self.refused);
+  }
+};
+
+/// The answer to every command, and the output of `nemuri place --json`. A command has succeeded
+/// when there is neither `operation` nor `error`.
+struct Progress {
+  static constexpr auto kKind = "progress"sv;
+  std::optional<std::string>
+      operation{};  ///< set while the command goes on; see the request `progress`
+  std::optional<std::string> error{};    ///< why the command has failed
+  std::optional<VmId> vm{};              ///< the VM that the command is about
+  std::optional<HostId> host{};          ///< the host on which the VM runs or will run
+  std::vector<TailLine> changes{};       ///< its lines of the tail since the last answer
+  std::vector<std::string> messages{};   ///< for people, since the last answer
+  std::vector<std::string> waits_for{};  ///< all that the command waits for now
+  std::optional<RepairPlan> plan{};      ///< the result of `recover`
+  static void fields(auto& archive, auto& self) {
+    archive("operation", self.operation)("error", self.error)("id", self.vm)("host", self.host);
+    archive("changes", self.changes)("messages", self.messages)("waits_for", self.waits_for);
+    archive("plan", self.plan);
+  }
+};
+
+}  // namespace actors::api

@@ -1,0 +1,198 @@
+// What a client can ask the controller. actors/commands/ checks the commands.
+#pragma once
+
+#include "actors/api/progress.h"
+#include "actors/api/status.h"
+
+namespace actors::api {
+
+/// Asks for the hosts, VMs, migrations and alerts. A standby refuses it.
+struct GetStatus {
+  static constexpr auto kKind = "status"sv;
+  using Answer = Status;
+  static void fields(auto&, auto&) {}
+};
+
+/// Asks which controller leads. A standby answers it, too.
+struct GetControllers {
+  static constexpr auto kKind = "controllers"sv;
+  using Answer = Controllers;
+  static void fields(auto&, auto&) {}
+};
+
+/// Asks for the last reading of each watt meter.
+struct GetMeters {
+  static constexpr auto kKind = "meters"sv;
+  using Answer = Meters;
+  static void fields(auto&, auto&) {}
+};
+
+/// Asks why a host does not sleep, or where a VM could go.
+struct Explain {
+  static constexpr auto kKind = "explain"sv;
+  using Answer = Explanation;
+  std::string name{};  ///< a host, or the name or UUID of a VM
+  static void fields(auto& archive, auto& self) { archive("name", self.name); }
+};
+
+/// A request that only the command socket takes.
+struct Command {
+  using Answer = Progress;
+  /// What a controller answers while it does not lead. None: it takes the command.
+  static constexpr std::optional kIfNotLeading{reactor::Errc::refused};
+  bool wait = false;  ///< the client will ask for the progress until the command is done
+  static void fields(auto& archive, auto& self) { archive("wait", self.wait); }
+};
+
+/// Asks what has become of a command. The controller remembers the 256 that were asked for last.
+struct GetProgress {
+  static constexpr auto kKind = "progress"sv;
+  using Answer = Progress;
+  std::string operation{};  ///< from the command's answer
+  static void fields(auto& archive, auto& self) { archive("operation", self.operation); }
+};
+
+/// Chooses the host for a new VM. Changes nothing.
+struct Place : Command {
+  static constexpr auto kKind = "place"sv;
+  std::string xml{};  ///< libvirt's definition, with a UUID
+  HostId to{};        ///< empty: nemuri chooses
+  static void fields(auto& archive, auto& self) {
+    Command::fields(archive, self);
+    archive("xml", self.xml)("to", self.to);
+  }
+};
+
+/// Defines a VM and starts it. Done when it runs.
+struct Create : Place {
+  static constexpr auto kKind = "create"sv;
+};
+
+/// Starts a VM that is shut off. Done when it runs.
+struct Start : Command {
+  static constexpr auto kKind = "start"sv;
+  std::string name{};  ///< or UUID
+  static void fields(auto& archive, auto& self) {
+    Command::fields(archive, self);
+    archive("name", self.name);
+  }
+};
+
+/// Shuts a VM down, or cancels its start. Done when it is off.
+struct Stop : Command {
+  static constexpr auto kKind = "stop"sv;
+  std::string name{};    ///< or UUID
+  bool at_once = false;  ///< do not ask the guest
+  static void fields(auto& archive, auto& self) {
+    Command::fields(archive, self);
+    archive("name", self.name)("at_once", self.at_once);
+  }
+};
+
+/// Moves a VM. Done when it runs on the target.
+struct Migrate : Command {
+  static constexpr auto kKind = "migrate"sv;
+  std::string name{};  ///< or UUID
+  HostId to{};         ///< empty: nemuri chooses
+  static void fields(auto& archive, auto& self) {
+    Command::fields(archive, self);
+    archive("name", self.name)("to", self.to);
+  }
+};
+
+/// What an operator knows about a broken VM or host. These are the options of `nemuri recover`.
+struct RepairOptions {
+  std::optional<HostId> keep{};  ///< has the right copy or definition
+  std::optional<HostId> on{};    ///< gets a VM that runs nowhere
+  bool give_up = false;          ///< drop the VM's memory
+  bool host_is_off = false;      ///< the operator has cut the host's power
+  static void fields(auto& archive, auto& self) {
+    archive("keep", self.keep)("on", self.on)("give_up", self.give_up);
+    archive("host_is_off", self.host_is_off);
+  }
+};
+
+/// Plans the repair of a VM or host. Changes nothing. Done when the plan is there, so set `wait`.
+struct Recover : Command {
+  static constexpr auto kKind = "recover"sv;
+  std::string name{};  ///< a host, or the name or UUID of a VM
+  RepairOptions options{};
+  static void fields(auto& archive, auto& self) {
+    Command::fields(archive, self);
+    archive("name", self.name)("options", self.options);
+  }
+};
+
+/// Confirms a plan of `recover`. Done after its last step.
+struct Repair : Command {
+  static constexpr auto kKind = "repair"sv;
+  std::string plan{};  ///< its id
+  static void fields(auto& archive, auto& self) {
+    Command::fields(archive, self);
+    archive("plan", self.plan);
+  }
+};
+
+/// Begins or ends the maintenance of hosts. Done when they are empty.
+struct Maintenance : Command {
+  static constexpr auto kKind = "maintenance"sv;
+  std::vector<HostId> hosts{};
+  bool on = true;                  ///< false: end it
+  std::optional<Duration> time{};  ///< none: until it is ended
+  static void fields(auto& archive, auto& self) {
+    Command::fields(archive, self);
+    archive("hosts", self.hosts)("on", self.on)("time_ms", self.time);
+  }
+};
+
+/// Lets empty hosts sleep, although a person has just used them. Done when they sleep.
+struct Sleep : Command {
+  static constexpr auto kKind = "sleep"sv;
+  std::vector<HostId> hosts{};
+  static void fields(auto& archive, auto& self) {
+    Command::fields(archive, self);
+    archive("hosts", self.hosts);
+  }
+};
+
+/// Wakes hosts, and keeps them awake for `power.manual_grace`. Done at once.
+struct Wake : Command {
+  static constexpr auto kKind = "wake"sv;
+  static constexpr std::optional<reactor::Errc> kIfNotLeading{};
+  std::vector<HostId> hosts{};
+  static void fields(auto& archive, auto& self) {
+    Command::fields(archive, self);
+    archive("hosts", self.hosts);
+  }
+};
+
+/// Puts empty hosts to sleep and wakes them again. Done when each has a result.
+struct TestWake : Command {
+  static constexpr auto kKind = "wake_test"sv;
+  std::vector<HostId> hosts{};
+  bool all_empty = false;  ///< also test all empty hosts that may sleep
+  static void fields(auto& archive, auto& self) {
+    Command::fields(archive, self);
+    archive("hosts", self.hosts)("all_empty", self.all_empty);
+  }
+};
+
+/// Stops new migrations and sleeps, or allows them again. Done when no migration runs.
+struct Pause : Command {
+  static constexpr auto kKind = "pause"sv;
+  // Scripts must not fail because the controller has just started.
+  static constexpr std::optional kIfNotLeading{reactor::Errc::busy};
+  bool on = true;                  ///< false: end the pause
+  std::optional<Duration> time{};  ///< none: until it is ended
+  static void fields(auto& archive, auto& self) {
+    Command::fields(archive, self);
+    archive("on", self.on)("time_ms", self.time);
+  }
+};
+
+/// The requests that only read. Both sockets take them.
+using Queries = std::tuple<GetStatus, GetControllers, GetMeters, Explain>;
+using Commands = std::tuple<GetProgress, Place, Create, Start, Stop, Migrate, Recover, Repair,
+                            Maintenance, Sleep, Wake, TestWake, Pause>;
+
+}  // namespace actors::api

@@ -1,0 +1,203 @@
+// The commands for VMs: place, create, start, stop, migrate.
+#include "actors/base/text.h"
+#include "actors/commands/commands.h"
+#include "actors/policy/cluster_view.h"
+#include "actors/policy/filters.h"
+#include "actors/pool/blockers.h"
+#include "actors/pool/vm_lookup.h"
+
+namespace actors::commands {
+
+using reactor::Errc;
+using reactor::Result;
+
+namespace {
+
+/// A command that is done when `ends` says so about a line of the VM.
+Accepted until_line(Input input, const VmId& vm, const HostId& host,
+                    Result<bool> (*ends)(const Change&, const HostId&)) {
+  const auto watch = [host, ends](const Context&, api::Progress& out) -> Result<bool> {
+    for (const api::TailLine& line : out.changes)
+      if (auto done = ends(line, host); !done.ok() || done.value()) return done;
+    return false;
+  };
+  return {{std::move(input)}, {.vm = vm, .host = host}, {vm.text()}, watch};
+}
+
+bool enters(const Change& change, VmState state) {
+  return change.kind == ActorKind::vm && change.to == name_of(state);
+}
+
+Result<bool> has_started(const Change& change, const HostId& /*host*/) {
+  if (change.reason.code == ReasonCode::not_started) return refusal("the VM has not started");
+  return change.reason.code == ReasonCode::start_done;
+}
+
+Result<bool> has_stopped(const Change& change, const HostId& host) {
+  const ReasonCode code = change.reason.code;
+  if (code == ReasonCode::not_stopped || code == ReasonCode::migrated_away)
+    return refusal("the VM has not stopped");
+  if (code == ReasonCode::runs_on_both)
+    return refusal("the VM now runs twice, and only one copy was told to stop");
+  if (change.kind == ActorKind::host && change.to == name_of(HostState::unreachable))
+    return refusal(host.text + " does not report, so the VM may still run; see nemuri status");
+  if (!enters(change, VmState::gone)) return false;
+  if (change.host == host.text) return true;
+  return refusal("a copy on another host has stopped, but the VM may still run on " + host.text);
+}
+
+Result<bool> has_moved(const Change& change, const HostId& target) {
+  if (enters(change, VmState::gone)) return refusal("the VM no longer runs");
+  if (!enters(change, VmState::running) && !enters(change, VmState::unmanaged)) return false;
+  if (change.host == target.text) return true;
+  return refusal("the VM has not moved to " + target.text);
+}
+
+// The operator may just have repaired the host, so an earlier target check does not count.
+Result<HostId> allowed_target(const Placement& placement) {
+  const HostId& host = placement.target.name();
+  const auto why = why_not_in_detail(placement);
+  if (!why || why->code == ReasonCode::target_rejected) return host;
+  return refusal(host.text + ": " + text_after(host, *why));
+}
+
+// On a host that the operator has named, nemuri makes room.
+Result<HostId> host_for(const Pool& pool, const ports::VmRequirements& vm, const HostId& wanted) {
+  if (std::string why = why_not_create(pool, vm.vm, clean(vm.name)); !why.empty())
+    return refusal(std::move(why));
+  if (wanted.text.empty()) {
+    ClusterView cluster{{}, pool};
+    if (const HostView* best = cluster.place(vm)) return best->host->name();
+    return refusal(
+        "no host that the rules allow has room for this VM; with --on HOST, nemuri tries to make "
+        "room there");
+  }
+  if (auto unknown = unknown_host(pool, {wanted})) return *std::move(unknown);
+  const Host& host = pool.hosts.at(wanted);
+  if (host.actor.info() && pool.min_memory(vm.memory) > host.terms.admission.max.memory)
+    return refusal(wanted.text + " has too little memory for this VM, even without other VMs");
+  return allowed_target(
+      {.pool = pool, .target = host, .vm = vm.vm, .asker = Asker::planner, .new_vm = &vm});
+}
+
+std::string see_explanation(const Pool& pool, const VmId& vm) {
+  return "; see nemuri explain " + vm_word(pool.name_of_vm(vm), vm);
+}
+
+/// Empty: an operator may move the VM, also during its hold.
+std::string why_not_migrate(const Context& context, const VmId& vm) {
+  const Pool& pool = context.pool;
+  const PoolState state = context.reconciler.pool_state();
+  if (state == PoolState::paused)
+    return "the pool is paused: " + to_text(*context.reconciler.why_held());
+  if (pool.settings.dry_run) return "this is a dry run; nemuri pool dry-run off ends it";
+  if (state != PoolState::leading) return "nemuri moves no VM now; nemuri status says why";
+  const VmActor& actor = pool.vms.at(vm).actor;
+  if (actor.state() != VmState::running) {
+    const auto why = why_fixed(context.now, pool, vm);
+    return as_name(pool.name_of_vm(vm)) +
+           " cannot move now: " + (why ? to_text(*why) : "it already asks for another host");
+  }
+  if (const auto stays = actor.fixed(context.now); stays && stays->code == ReasonCode::stop_asked)
+    return "it " + to_text(*stays) + see_explanation(pool, vm);
+  const auto away = why_none_leaves(pool, actor.host());
+  return away ? to_text(*away) + "; check the host and its agent" : "";
+}
+
+Result<HostId> target_for(const Context& context, const VmId& vm, const HostId& wanted) {
+  const Pool& pool = context.pool;
+  if (std::string why = why_not_migrate(context, vm); !why.empty()) return refusal(std::move(why));
+  if (wanted.text.empty()) {
+    ClusterView cluster{context.now, pool};
+    if (const HostView* best = cluster.place(cluster.vm(vm), Partners::stay))
+      return best->host->name();
+    return refusal("no other host can take it now" + see_explanation(pool, vm));
+  }
+  if (auto unknown = unknown_host(pool, {wanted})) return *std::move(unknown);
+  if (wanted == pool.vms.at(vm).actor.host()) return refusal("it is already on " + wanted.text);
+  return allowed_target({pool, pool.hosts.at(wanted), vm});
+}
+
+/// The VM runs, or waits for its start.
+Result<VmId> vm_to_stop(const Pool& pool, const std::string& name) {
+  VmNames vms = running_vms(pool);
+  const auto uuid = VmId::parse(name);
+  for (const auto& [id, its_name] : vms)
+    if (uuid && id != *uuid && its_name == name)
+      return refusal("this UUID is also the name of a VM on " + pool.vms.at(id).actor.host().text +
+                     "; to stop that VM, give its own UUID " + id.text());
+  for (const auto& [id, host] : pool.hosts) {
+    for (const auto& [vm, start] : host.to_start)
+      vms.emplace_back(vm, start.name);
+    for (const auto& [vm, attempts] : host.autostart.pending)
+      vms.emplace_back(vm, pool.name_of_vm(vm));
+  }
+  return find_vm(vms, name);
+}
+
+Decision cancel_start(const Pool& pool, const VmId& vm) {
+  for (const auto& [id, host] : pool.hosts)
+    if (host.to_start.contains(vm) && host.to_start.at(vm).step >= StartStep::ordered)
+      return refusal("libvirt is starting the VM; try again when it runs");
+  return Accepted{{input::StopAsked{vm}}, {.vm = vm, .messages = {"its start is cancelled"}}};
+}
+
+}  // namespace
+
+Decision accept(const Context& context, const api::Place& request,
+                const ports::VmRequirements& vm) {
+  const auto host = host_for(context.pool, vm, request.to);
+  if (!host.ok()) return host.error();
+  return Accepted{{}, {.vm = vm.vm, .host = host.value(), .messages = {host.value().text}}};
+}
+
+Decision accept(const Context& context, const api::Create& request,
+                const ports::VmRequirements& vm) {
+  const auto host = host_for(context.pool, vm, request.to);
+  if (!host.ok()) return host.error();
+  Accepted out = until_line(input::CreateAsked{vm.vm, host.value(), vm.name, vm.memory}, vm.vm,
+                            host.value(), has_started);
+  out.answer.messages = {host.value().text};
+  return out;
+}
+
+Decision accept(const Context& context, const api::Start& request) {
+  const Pool& pool = context.pool;
+  const auto runs = find_vm(running_vms(pool), request.name);
+  if (runs.ok())
+    return refusal("a VM '" + request.name + "' runs or migrates on " +
+                   pool.vms.at(runs.value()).actor.host().text +
+                   see_explanation(pool, runs.value()));
+  if (runs.error().code != Errc::vanished) return runs.error();
+  const auto found = find_inactive(pool, request.name);
+  if (!found.ok()) return found.error();
+  const InactiveVm& vm = found.value();
+  if (!vm.defined || !may_try_start(pool, *vm.defined->last, vm.id))
+    return refusal(as_name(vm.name) + " is defined on " + vm.host.text +
+                   ", but not started: " + why_not_start(pool, vm));
+  return until_line(input::StartAsked{vm.id, vm.host}, vm.id, vm.host, has_started);
+}
+
+Decision accept(const Context& context, const api::Stop& request) {
+  const auto found = vm_to_stop(context.pool, request.name);
+  if (!found.ok()) return found.error();
+  const VmId& vm = found.value();
+  if (!context.pool.vms.contains(vm)) return cancel_start(context.pool, vm);
+  if (std::string why = why_not_stop(context.pool, vm); !why.empty())
+    return refusal(std::move(why));
+  const HostId& host = context.pool.vms.at(vm).actor.host();
+  Accepted out = until_line(input::StopAsked{vm, request.at_once}, vm, host, has_stopped);
+  out.subjects.insert(host.text);
+  return out;
+}
+
+Decision accept(const Context& context, const api::Migrate& request) {
+  const auto vm = find_vm(running_vms(context.pool), request.name);
+  if (!vm.ok()) return vm.error();
+  const auto target = target_for(context, vm.value(), request.to);
+  if (!target.ok()) return target.error();
+  return until_line(input::MoveAsked{vm.value(), target.value()}, vm.value(), target.value(),
+                    has_moved);
+}
+
+}  // namespace actors::commands

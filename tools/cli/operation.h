@@ -1,0 +1,37 @@
+// Sends a command to the controller, and prints what the controller says until it is done.
+#pragma once
+
+#include <functional>
+
+#include "tools/cli/socket_client.h"
+
+namespace tools::cli {
+
+using Sender = std::function<reactor::Result<api::Progress>(SocketClient&)>;
+
+/// Returns the last answer. Errors: those of SocketClient, and refused (the command has failed).
+reactor::Result<api::Progress> follow(const std::string& tail_socket, const Sender& send);
+
+/// Returns the exit code of `nemuri WORDS`.
+int run_command(const std::string& words, const std::string& tail_socket, const auto& request) {
+  const auto done = follow(tail_socket, [&](SocketClient& client) { return client.ask(request); });
+  return done.ok() ? 0 : fail(words.c_str(), done.error().detail);
+}
+
+// These commands do more than that.
+struct DefinitionOptions {
+  std::string socket, file;
+  api::Place request;
+  bool json = false;
+};
+int place(const DefinitionOptions& options);
+int create(const DefinitionOptions& options);
+
+struct RecoverOptions {
+  std::string socket;
+  api::Recover request{{.wait = true}};
+  bool yes = false, dry_run = false, json = false;
+};
+int run_recover(const RecoverOptions& options);
+
+}  // namespace tools::cli
