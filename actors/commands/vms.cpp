@@ -127,8 +127,8 @@ Result<VmId> vm_to_stop(const Pool& pool, const std::string& name) {
       return refusal("this UUID is also the name of a VM on " + pool.vms.at(id).actor.host().text +
                      "; to stop that VM, give its own UUID " + id.text());
   for (const auto& [id, host] : pool.hosts) {
-    for (const auto& [vm, start] : host.to_start)
-      vms.emplace_back(vm, start.name);
+    for (const auto& [vm, start] : host.starts)
+      vms.emplace_back(vm, start.name());
     for (const auto& [vm, attempts] : host.autostart.pending)
       vms.emplace_back(vm, pool.name_of_vm(vm));
   }
@@ -137,7 +137,7 @@ Result<VmId> vm_to_stop(const Pool& pool, const std::string& name) {
 
 Decision cancel_start(const Pool& pool, const VmId& vm) {
   for (const auto& [id, host] : pool.hosts)
-    if (host.to_start.contains(vm) && host.to_start.at(vm).step >= StartStep::ordered)
+    if (host.starts.contains(vm) && host.starts.at(vm).is_committed())
       return refusal("libvirt is starting the VM; try again when it runs");
   return Accepted{{input::StopAsked{vm}}, {.vm = vm, .messages = {"its start is cancelled"}}};
 }

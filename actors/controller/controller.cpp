@@ -185,7 +185,7 @@ void Controller::commands(std::vector<Input> inputs) {
 void Controller::keep_definition(const VmId& vm, std::string xml) {
   std::erase_if(definitions_, [this](const auto& kept) {
     return std::ranges::none_of(reconciler().pool().hosts, [&](const auto& host) {
-      return host.second.to_start.contains(kept.first);
+      return host.second.starts.contains(kept.first);
     });
   });
   definitions_[vm] = std::move(xml);

@@ -58,7 +58,7 @@ HostView ClusterView::read(const Host& host) const {
                .max = host.terms.admission.max,
                .capacity = pool_.capacity(host),
                .watts = host.watts(),
-               .vms = std::ssize(host.use.residents) + std::ssize(host.to_start),
+               .vms = std::ssize(host.use.residents) + std::ssize(host.starts),
                .free_tickets = host.terms.admission.tickets,
                .wait = actor.info() ? wait_for(host) : std::nullopt,
                .awake = awake,

@@ -16,8 +16,8 @@ struct Need {
 };
 
 bool start_needs_room(const HostView& room) {
-  const auto waits = [](const auto& vm) { return vm.second.step == StartStep::no_room; };
-  return room.memory > room.max.memory && std::ranges::any_of(room.host->to_start, waits);
+  const auto waits = [](const auto& vm) { return vm.second.phase() == StartPhase::no_room; };
+  return room.memory > room.max.memory && std::ranges::any_of(room.host->starts, waits);
 }
 
 std::optional<Need> why_leave(const Pool& pool, ClusterView& cluster, const Host& host,
@@ -27,7 +27,7 @@ std::optional<Need> why_leave(const Pool& pool, ClusterView& cluster, const Host
   if (host.actor.in_maintenance())
     return Need{{.code = ReasonCode::host_maintained, .about = there},
                 {.code = ReasonCode::maintained_full, .about = there, .detail = name}};
-  if (host.position && !host.to_start.empty() && start_needs_room(*cluster.find(host)))
+  if (host.position && !host.starts.empty() && start_needs_room(*cluster.find(host)))
     return Need{{.code = ReasonCode::makes_room, .about = there},
                 {.code = ReasonCode::makes_no_room, .about = there, .detail = name}};
   const auto rule = broken_rule(pool, vm, cluster.planned());
@@ -54,7 +54,7 @@ bool leaves_only_to_save(const Pool& pool, const VmId& vm, const Host& host) {
     return group.rule.together && group.has(vm);
   };
   return pool.vms.at(vm).actor.motive() == Motive::drain && !host.actor.in_maintenance() &&
-         host.to_start.empty() && std::ranges::none_of(pool.rules.all(), binds);
+         host.starts.empty() && std::ranges::none_of(pool.rules.all(), binds);
 }
 
 }  // namespace

@@ -141,11 +141,11 @@ std::set<VmId> Pool::pending(reactor::Instant now) const {
 }
 
 std::int64_t Pool::needed_by(const Host& host) {
-  const auto waits = [&](const auto& vm) { return !host.to_start.contains(vm.first); };
+  const auto waits = [&](const auto& vm) { return !host.starts.contains(vm.first); };
   const std::int64_t autostarts =
       host.actor.in_maintenance() ? 0 : std::ranges::count_if(host.autostart.pending, waits);
   const std::int64_t vms = std::ssize(host.use.residents) + std::ssize(host.watched()) +
-                           std::ssize(host.to_start) + autostarts + std::ssize(host.use.coming) +
+                           std::ssize(host.starts) + autostarts + std::ssize(host.use.coming) +
                            host.use.moves + (host.in_recovery ? 1 : 0);
   const bool for_cloud = host.cloud && host.cloud->is_needed() && !host.actor.in_maintenance();
   return std::max<std::int64_t>(vms, for_cloud ? 1 : 0);
@@ -210,12 +210,12 @@ Kib Pool::min_memory(Kib maximum) const {
 // VMs that start there, or that somebody else migrates, need their memory, too.
 Kib Pool::memory_of(const Host& host) const {
   Kib others, running;
-  for (const auto& [vm, start] : host.to_start)
-    if (!host.use.residents.contains(vm)) others = others + min_memory(start.memory);
+  for (const auto& [vm, start] : host.starts)
+    if (!host.use.residents.contains(vm)) others = others + min_memory(start.memory());
   for (const VmId& vm : host.watched()) {
     const Copy& copy = inventory.at(vm).on(host.name());
     const bool counted =
-        host.use.residents.contains(vm) || host.to_start.contains(vm) || migration_of(vm);
+        host.use.residents.contains(vm) || host.starts.contains(vm) || migration_of(vm);
     if (!counted && !is_gone(copy.state)) others = others + min_memory(copy.max_memory);
   }
   if (settings.memory_overcommit_pct == 100)

@@ -17,6 +17,7 @@
 #include "actors/migration/preflight.h"
 #include "actors/pool/rule_groups.h"
 #include "actors/ports/store.h"
+#include "actors/vm/start.h"
 #include "actors/vm/vm_actor.h"
 #include "reactor/cached_map.h"
 
@@ -46,47 +47,6 @@ struct Terms {
   }
 };
 
-/// The progress of a VM's start.
-enum class StartStep {
-  wanted,   ///< its host may still sleep
-  checked,  ///< its host is awake, and the other hosts were asked once more
-  no_room,  ///< other VMs have to leave first
-  locked,   ///< the storage has refused the lock of a disk; the start is repeated
-  ordered,  ///< libvirt starts it
-  late,     ///< the connection to libvirt ended before its answer
-  started   ///< libvirt says that it runs, but no poll has shown it yet
-};
-constexpr auto names(StartStep) {
-  using namespace std::string_view_literals;
-  return std::array{"wanted"sv,  "checked"sv, "no_room"sv, "locked"sv,
-                    "ordered"sv, "late"sv,    "started"sv};
-}
-
-enum class StartKind {
-  start,     ///< `nemuri start`
-  create,    ///< no host defines the VM yet
-  autostart  ///< its host has booted
-};
-constexpr auto names(StartKind) {
-  using namespace std::string_view_literals;
-  return std::array{"start"sv, "create"sv, "autostart"sv};
-}
-
-struct Start {
-  std::string name;
-  Kib memory{};  ///< maximum; 0: not known yet
-  StartKind kind = StartKind::start;
-  StartStep step = StartStep::wanted;
-  reactor::Instant until{};  ///< time limit of the step
-  std::optional<reactor::Instant> locked_since{};
-  std::optional<Reason> waits{};  ///< what people were last told
-  static void fields(auto& archive, auto& self) {
-    archive("name", self.name)("memory_kib", self.memory)("kind", self.kind);
-    archive("step", self.step)("until", self.until)("locked_since", self.locked_since);
-    archive("waits", self.waits);
-  }
-};
-
 /// The VMs that a host's agent lists for autostart.
 struct Autostart {
   struct Attempts {
@@ -106,9 +66,9 @@ struct Autostart {
   }
 };
 
-/// How far a host has shown after its boot that it is fit for HostRecord::probe_vms().
+/// After a boot, nemuri checks that the host can still run HostRecord::probe_vms().
 struct Readiness {
-  BootId boot;              ///< the last boot that has shown it
+  BootId boot;              ///< the last boot that has passed these checks
   std::size_t checked = 0;  ///< how many probe VMs were checked in a newer boot
   static void fields(auto& archive, auto& self) {
     archive("boot", self.boot)("checked", self.checked);
@@ -157,7 +117,7 @@ struct Host {
   CapabilityCache capabilities;
   Terms terms;
   Admission admission;
-  std::map<VmId, Start> to_start;  ///< VMs that are about to start here
+  std::map<VmId, Start> starts;  ///< VMs that are about to start here
   Autostart autostart;
   Readiness readiness;
   std::optional<CloudNode> cloud;       ///< set in a pool with a cloud
@@ -190,7 +150,7 @@ struct Host {
 
   static void fields(auto& archive, auto& self) {
     archive("actor", self.actor)("load", self.load)("capabilities", self.capabilities);
-    archive("terms", self.terms)("admission", self.admission)("to_start", self.to_start);
+    archive("terms", self.terms)("admission", self.admission)("starts", self.starts);
     archive("filled_at", self.filled_at)("reserve", self.reserve)("said", self.said);
     archive("poll_at", self.poll_at)("searches", self.searches)("new_cpus", self.new_cpus);
     archive("queue", self.queue)("autostart", self.autostart)("readiness", self.readiness);

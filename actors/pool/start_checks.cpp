@@ -129,7 +129,7 @@ std::string why_hosts_forbid_start(const Pool& pool, const Host& host, const VmI
   if (host.actor.in_maintenance())
     return "its host is in maintenance; `nemuri maintenance --end " + host.name().text +
            "` ends that";
-  if (host.to_start.contains(vm) && host.to_start.at(vm).step == StartStep::late)
+  if (host.starts.contains(vm) && host.starts.at(vm).phase() == StartPhase::late)
     return "libvirt has not answered the command to start it, and may still start it; nemuri "
            "waits two minutes; if libvirt hangs there, restart it";
   if (host.actor.connection().rejected)
@@ -248,8 +248,8 @@ std::string why_not_create(const Pool& pool, const VmId& vm, const std::string& 
     std::map<VmId, std::string> there;
     for (const auto& [its_name, other] : host.use.names)
       there.emplace(other, its_name);
-    for (const auto& [other, start] : host.to_start)
-      there.emplace(other, start.name);
+    for (const auto& [other, start] : host.starts)
+      there.emplace(other, start.name());
     for (const VmId& other : host.copies->all)
       if (const Copy& copy = pool.inventory.at(other).on(id);
           copy.state != ports::DomainState::absent)

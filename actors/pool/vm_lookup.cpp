@@ -33,9 +33,11 @@ std::string why_not_start(const Pool& pool, const InactiveVm& vm) {
 
 std::optional<Reason> why_not_yet(const Pool& pool, const InactiveVm& vm) {
   const Host& host = pool.hosts.at(vm.host);
-  if (const auto start = host.to_start.find(vm.id); start != host.to_start.end())
-    return start->second.waits.value_or(
-        Reason{.code = ReasonCode::start_begun, .about = vm.host.text});
+  if (const auto start = host.starts.find(vm.id); start != host.starts.end()) {
+    Reason why = start->second.waits().value_or(Reason{ReasonCode::start_begun});
+    why.about = vm.host.text;
+    return why;
+  }
   if (!host.autostart.pending.contains(vm.id)) return std::nullopt;
   return Reason{.code = ReasonCode::autostart_pending, .about = vm.host.text};
 }

@@ -40,7 +40,7 @@ void VmCommands::take(const input::InfoRead& event) {
 }
 
 void VmCommands::autostart(Host& host) {
-  if (!host.to_start.empty() || !host.actor.answers() || host.actor.in_maintenance()) return;
+  if (!host.starts.empty() || !host.actor.answers() || host.actor.in_maintenance()) return;
   for (auto next = host.autostart.pending.begin(); next != host.autostart.pending.end();) {
     if (host.searches.debt(context_.now) > kMaxAtOnce) return;
     auto& [id, attempts] = *next++;
@@ -54,7 +54,7 @@ void VmCommands::autostart(Host& host) {
       cancel_autostart(host, VmId{id});
     } else if (context_.now >= attempts.next && !awaits_hosts(host, id, attempts)) {
       host.searches.spend(context_.now, kEachStart);
-      return want(host.name(), id, {.name = pool_.name_of_vm(id), .kind = StartKind::autostart});
+      return want(host.name(), id, {StartKind::autostart, pool_.name_of_vm(id)});
     }
   }
 }

@@ -73,7 +73,7 @@ void Moves::plan() {
 void Moves::clear_out(std::vector<const Host*> hosts) {
   std::erase_if(hosts, [this](const Host* host) {
     const bool any_reason =
-        host->actor.in_maintenance() || !host->to_start.empty() || !pool_.rules.all().empty();
+        host->actor.in_maintenance() || !host->starts.empty() || !pool_.rules.all().empty();
     return !any_reason || host->use.residents.empty() || why_none_leaves(pool_, host->name());
   });
   if (hosts.empty()) return;

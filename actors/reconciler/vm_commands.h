@@ -31,16 +31,8 @@ class VmCommands {
   void end_autostart(Host& host, const VmId& vm);
   void cancel_autostart(Host& host, const VmId& vm);
   void autostart_failed(Host& host, const VmId& vm, std::string why);
-  bool has_room(const Host& host, const Start& start) const;
   void ask_hosts(const VmId& vm);
-  void step(Host& host, const VmId& vm, Start& start);
-  void wait(Host& host, const VmId& vm, Reason why);
-  void wait_for_lock(Host& host, const VmId& vm, const input::Failure& failure);
-  void wait_for_answer(Host& host, const VmId& vm, Start& start, const HostId& other);
-  void wait_for_room(Host& host, const VmId& vm, Start& start);
-  void command(const Host& host, const VmId& vm, Start& start);
-  void answered(Host& host, const VmId& vm, const std::optional<input::Failure>& failure);
-  void check_started(Host& host, const VmId& vm, const Start& start);
+  void tell(Host& host, const VmId& vm, const StartEvent& event);
   void refuse(Host& host, const VmId& vm, std::string why);
   void say(const Host& host, const VmId& vm, Reason reason);
 

@@ -195,9 +195,9 @@ api::InactiveVmStatus inactive_status(Instant now, const Pool& pool, const Inact
 // No host defines the VM of `nemuri create` before it starts.
 void add_new_vms(Instant now, const Pool& pool, std::vector<api::InactiveVmStatus>& out) {
   for (const Host* host : pool.in_order())
-    for (const auto& [id, start] : host->to_start) {
+    for (const auto& [id, start] : host->starts) {
       if (pool.vms.contains(id) || last_host_of(pool.inventory.at(id))) continue;
-      const InactiveVm vm{id, start.name, host->name(), std::nullopt};
+      const InactiveVm vm{id, start.name(), host->name(), std::nullopt};
       out.push_back({id, vm.name, vm.host, {}, wait_of(now, why_not_yet(pool, vm).value())});
     }
 }

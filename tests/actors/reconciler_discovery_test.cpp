@@ -124,9 +124,9 @@ TEST_CASE("reconciler: a host never says whether it has a VM: each start is refu
   for (int round = 0; round < 2; ++round) {
     life.turn({input::StartAsked{kVm, kHost}});
     life.run(25s);
-    CHECK(life.host(kHost).to_start.size() == 1);
+    CHECK(life.host(kHost).starts.size() == 1);
     life.run(10s);
-    CHECK(life.host(kHost).to_start.empty());
+    CHECK(life.host(kHost).starts.empty());
   }
   CHECK(life.starts == 0);
   life.turn({input::CreateAsked{vm_id("new"), kHost, "new", {1 << 20}}});

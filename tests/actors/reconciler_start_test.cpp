@@ -132,8 +132,8 @@ TEST_CASE("manual: an operator starts a VM on a sleeping host: the host is woken
     CHECK_FALSE(may_try_start(world.pool(), world.pool().hosts.at({"s1"}), vm_id("a")));
   }
   SUBCASE("libvirt is starting it: `nemuri stop` says so") {
-    const auto& starts = world.pool().hosts.at({"s1"}).to_start;
-    for (int ms = 0; ms < 20'000 && starts.at(vm_id("a")).step < StartStep::ordered; ++ms)
+    const auto& starts = world.pool().hosts.at({"s1"}).starts;
+    for (int ms = 0; ms < 20'000 && !starts.at(vm_id("a")).is_committed(); ++ms)
       world.run(1ms);
     CHECK(requests::decide(world, api::Stop{{}, "a"})
               .error()
@@ -326,7 +326,7 @@ TEST_CASE("manual: the answer to a start is lost: that is no failure, unless it 
   world.run(3min);
   CHECK(world.pool().vms.contains(vm_id("a")) == ends);
   CHECK(world.count("a", ReasonCode::not_started) == (ends ? 0 : 1));
-  CHECK(world.pool().hosts.at({"s1"}).to_start.empty());
+  CHECK(world.pool().hosts.at({"s1"}).starts.empty());
   world.check_replays();
 }
 

@@ -237,8 +237,8 @@ void Executor::note(const actors::Change& change) {
   const actors::ReasonCode code = change.reason.code;
   if (change.id != findings_.cases[case_].vm.text()) return;
   if (const auto host = tools_.pool().hosts.find({change.host}); host != tools_.pool().hosts.end())
-    for (const auto& [vm, start] : host->second.to_start)
-      if (vm.text() == change.id && start.waits && start.waits->code == code)
+    for (const auto& [vm, start] : host->second.starts)
+      if (vm.text() == change.id && start.waits() && start.waits()->code == code)
         say(findings_.cases[case_].picture.name + ": " + to_text(change.reason));
   if (code == actors::ReasonCode::start_done) started_ = Unit{};
   if (code == actors::ReasonCode::not_started)

@@ -182,7 +182,7 @@ class Facts {
 // A migration from or to a dead host never ends by itself.
 Work work_on(const Pool& pool, const VmId& vm, const std::optional<HostId>& dead) {
   for (const auto& [id, host] : pool.hosts)
-    if (host.to_start.contains(vm) && !is_dead(pool, id, dead)) return Work::starts;
+    if (host.starts.contains(vm) && !is_dead(pool, id, dead)) return Work::starts;
   const actors::Migration* migration = pool.migration_of(vm);
   if (!migration) return Work::none;
   const actors::MigrationPlan& plan = migration->plan();

@@ -72,7 +72,7 @@ std::vector<api::InactiveVmStatus> Service::unrecovered() const {
   for (const auto& [vm, kept] : definitions_.all()) {
     const auto host = pool.hosts.find(kept.host);
     if (!kept.runs || host == pool.hosts.end() || !host->second.actor.record().is_dead()) continue;
-    const auto starts_it = [id = vm](const auto& one) { return one.second.to_start.contains(id); };
+    const auto starts_it = [id = vm](const auto& one) { return one.second.starts.contains(id); };
     if (pool.vms.contains(vm) || last_host_of(pool.inventory.at(vm)) ||
         std::ranges::any_of(pool.hosts, starts_it))
       continue;

@@ -143,7 +143,7 @@ void Shadow::follow_vm(reactor::Instant now, const actors::Pool& real, const act
 void Shadow::start_vm(std::size_t vm, const actors::HostId& real_host) {
   const actors::VmId id = run_->world().vms()[vm].id;
   const sim::VmModel& model = run_->world().vms()[vm].model;
-  const auto starts_it = [&](const auto& host) { return host.second.to_start.contains(id); };
+  const auto starts_it = [&](const auto& host) { return host.second.starts.contains(id); };
   if (run_->age < kShadowKnowsHosts || std::ranges::any_of(run_->pool().hosts, starts_it)) return;
   actors::ClusterView cluster{reactor::Instant{run_->age}, run_->pool()};
   const bool pinned = std::ranges::count(model.labels, actors::ports::kLeaveAlone) > 0;

@@ -1,0 +1,129 @@
+#include "actors/vm/start.h"
+
+#include "actors/base/text.h"
+
+namespace actors {
+
+using reactor::Instant;
+using StartAction = StartStep::Action;
+
+namespace {
+
+constexpr Duration kStartTakes{120'000};  // a busy host may need long for a large VM
+// After its hold, a VM that fits on another host begins to leave within this time.
+constexpr Duration kLeavesWithin{15'000};
+// How long a start waits for a connected host to say whether it has the VM.
+constexpr Duration kAnswersWithin{30'000};
+constexpr Duration kUsualStart{5'000};  // people are told of a start that takes longer
+
+constexpr const char* kLockAdvice =
+    "a disk is locked; check that the VM runs nowhere, and that no other VM or program uses the "
+    "disk; an NFSv3 server keeps a dead host's locks until one of them restarts; ";
+
+}  // namespace
+
+StartStep Start::on(Instant now, const StartEvent& event) {
+  return std::visit([&](const auto& known) { return this->take(now, known); }, event);
+}
+
+StartStep Start::take(Instant /*now*/, const SizeRead& size) {
+  memory_ = std::max(memory_, size.memory);
+  return {};
+}
+
+// libvirt gets one start at a time, because a busy host needs seconds for each.
+StartStep Start::take(Instant now, const StartFacts& facts) {
+  if (facts.host_wakes) return wait({ReasonCode::awaits_host});
+  if (phase_ > StartPhase::starting) return wait_for_vm(now, facts);
+  if (phase_ >= StartPhase::locked && now < until_) return {.deadline = until_};
+  if (phase_ == StartPhase::starting) return wait({ReasonCode::start_slow});
+  if (!facts.host_is_busy) return prepare(now, facts);
+  if (phase_ == StartPhase::checked) phase_ = StartPhase::wanted;  // too old by then
+  return wait({ReasonCode::start_queued});
+}
+
+StartStep Start::take(Instant now, const StartAnswered& answer) {
+  const auto& error = answer.error;
+  if (error && error->code == reactor::Errc::locked) return wait_for_lock(now, error->detail);
+  if (error && error->code != reactor::Errc::outcome_unknown)
+    return {StartAction::libvirt_refused, in_quotes(error->detail)};
+  enter(error ? StartPhase::late : StartPhase::started, now + kStartTakes);
+  return {StartAction::expect_vm};
+}
+
+// Somebody else may have started the VM since the operator asked, or removed its saved memory. A
+// host that has woken meanwhile may show another definition. So we check again before the start.
+StartStep Start::prepare(Instant now, const StartFacts& facts) {
+  if (!facts.why_unusable.empty()) return {StartAction::refused, facts.why_unusable};
+  if (phase_ == StartPhase::locked) phase_ = StartPhase::wanted;
+  const bool is_checked = phase_ == StartPhase::checked;
+  if (const auto& other = facts.may_run_on) {
+    if (!other->why_not.empty()) return {StartAction::refused, other->why_not};
+    if (is_checked) return wait_for_answer(now, *other);
+    if (!other->connected && phase_ == StartPhase::no_room) return {};
+    if (!other->connected)
+      return wait({.code = ReasonCode::start_awaits_other, .detail = other->host.text});
+  }
+  if (is_checked && !facts.why_not_boot.empty()) return {StartAction::refused, facts.why_not_boot};
+  if (phase_ != StartPhase::wanted && !facts.has_room) return wait_for_room(now, facts);
+  if (!is_checked) {
+    enter(StartPhase::checked, now + kAnswersWithin);
+    return {StartAction::ask_hosts};
+  }
+  enter(StartPhase::starting, now + kUsualStart);
+  if (!locked_since_) waits_.reset();
+  return {StartAction::call_libvirt};
+}
+
+// If the other host is still waking, all hosts are asked again after its wake.
+StartStep Start::wait_for_answer(Instant now, const StartFacts::OtherHost& other) {
+  if (!other.connected) {
+    phase_ = StartPhase::wanted;
+    return {};
+  }
+  if (now < until_) return {.deadline = until_};
+  return {StartAction::refused, "it may run on " + other.host.text +
+                                    ", whose libvirt did not answer within 30 s; restart libvirtd "
+                                    "or virtqemud there, then try again"};
+}
+
+// Meanwhile evacuate() moves other VMs away.
+StartStep Start::wait_for_room(Instant now, const StartFacts& facts) {
+  if (phase_ != StartPhase::no_room || facts.others_leave)
+    enter(StartPhase::no_room, now + facts.hold + kLeavesWithin);
+  if (now < until_ && facts.fits_alone) return wait({ReasonCode::start_needs_room});
+  return {StartAction::lacks_room,
+          "the host has too little free memory, and nemuri cannot make room; stop another VM or "
+          "program there"};
+}
+
+// An autostart has its own retries, and would delay the other VMs of its host.
+StartStep Start::wait_for_lock(Instant now, const std::string& error) {
+  if (!locked_since_) locked_since_ = now;
+  const Instant end = *locked_since_ + kLockLasts;
+  if (kind_ == StartKind::autostart || now >= end)
+    return {StartAction::refused, kLockAdvice + in_quotes(error)};
+  enter(StartPhase::locked, now + kLockRetry);
+  return wait({.code = ReasonCode::start_locked, .values = {kLockLasts.count()}, .clears_at = end});
+}
+
+StartStep Start::wait_for_vm(Instant now, const StartFacts& facts) {
+  if (facts.runs) return {StartAction::done};
+  if (phase_ == StartPhase::started && !facts.may_run)
+    return {StartAction::ended_at_once, "it ended right after its start"};
+  if (now >= until_)
+    return {StartAction::refused, "libvirt has not started it in time, and still may"};
+  StartStep out = phase_ == StartPhase::late ? wait({ReasonCode::start_slow}) : StartStep{};
+  out.deadline = until_;
+  return out;
+}
+
+// Says each wait once. The attempts during the wait for a lock are a part of that wait.
+StartStep Start::wait(const Reason& why) {
+  const bool is_attempt =
+      why.code == ReasonCode::start_slow || why.code == ReasonCode::start_queued;
+  if ((locked_since_ && is_attempt) || std::exchange(waits_, why) == why) return {};
+  return {.line = why};
+}
+
+}  // namespace actors

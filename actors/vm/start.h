@@ -1,0 +1,130 @@
+// The start of one VM on one host. It waits for the host and for room, makes sure that the VM runs
+// nowhere else, and calls libvirt. on() takes an event, and says what to do. Source: design.md §6.
+#pragma once
+
+#include <variant>
+
+#include "actors/base/reason.h"
+#include "actors/settings.h"
+
+namespace actors {
+
+/// The progress of a VM's start.
+enum class StartPhase {
+  wanted,    ///< its host may still sleep
+  checked,   ///< its host is awake, and the other hosts were asked once more
+  no_room,   ///< other VMs have to leave first
+  locked,    ///< the storage has refused the lock of a disk; the start is repeated
+  starting,  ///< libvirt starts it
+  late,      ///< the connection to libvirt ended before its answer
+  started    ///< libvirt says that it runs, but no poll has shown it yet
+};
+constexpr auto names(StartPhase) {
+  return std::array{"wanted"sv,   "checked"sv, "no_room"sv, "locked"sv,
+                    "starting"sv, "late"sv,    "started"sv};
+}
+
+enum class StartKind {
+  start,     ///< `nemuri start`
+  create,    ///< no host defines the VM yet
+  autostart  ///< its host has booted
+};
+constexpr auto names(StartKind) {
+  return std::array{"start"sv, "create"sv, "autostart"sv};
+}
+
+/// What the pool knows now. A start gets this in each turn that concerns its host.
+struct StartFacts {
+  struct OtherHost {
+    HostId host;
+    bool connected = false;
+    std::string why_not;  ///< why that forbids the start; empty: the host will soon answer
+  };
+
+  bool host_wakes = false;    ///< it sleeps, falls asleep or wakes, and is not in maintenance
+  bool host_is_busy = false;  ///< libvirt is starting a VM there
+  bool runs = false, may_run = false;  ///< the VM, on this host
+  // The rest is needed only if neither `host_wakes` nor `host_is_busy`.
+  std::string why_unusable{};  ///< about the host; empty: it is ready
+  std::optional<OtherHost> may_run_on{};
+  std::string why_not_boot{};  ///< about old definitions and saved memory
+  bool has_room = false, fits_alone = false;
+  bool others_leave = false;  ///< VMs are on their way to other hosts
+  Duration hold{};            ///< of the VMs on the host
+};
+struct SizeRead {  ///< only libvirt knows the size of a VM that is shut off
+  Kib memory;
+};
+struct StartAnswered {
+  std::optional<reactor::Error> error;
+};
+using StartEvent = std::variant<StartFacts, SizeRead, StartAnswered>;
+
+struct StartStep {
+  enum class Action {
+    wait,
+    ask_hosts,  ///< whether the VM runs there
+    call_libvirt,
+    expect_vm,  ///< poll the host until it shows the VM
+    // The rest ends the start.
+    done,
+    refused,
+    lacks_room,
+    libvirt_refused,
+    ended_at_once
+  };
+  Action action = Action::wait;
+  std::string why{};                           ///< why the start has failed
+  std::optional<Reason> line{};                ///< a new wait, for the tail
+  std::optional<reactor::Instant> deadline{};  ///< the start needs new facts then
+};
+
+class Start {
+ public:
+  Start() = default;
+  /// `memory`: the VM's maximum; 0: not known yet.
+  Start(StartKind kind, std::string name, Kib memory = {})
+      : kind_(kind), name_(std::move(name)), memory_(memory) {}
+
+  StartStep on(reactor::Instant now, const StartEvent& event);
+
+  StartKind kind() const { return kind_; }
+  const std::string& name() const { return name_; }
+  Kib memory() const { return memory_; }
+  StartPhase phase() const { return phase_; }
+  /// True if libvirt has the command, so that the start can no longer be cancelled.
+  bool is_committed() const { return phase_ >= StartPhase::starting; }
+  /// What people were last told. The caller adds the host as `about`.
+  const std::optional<Reason>& waits() const { return waits_; }
+
+  static void fields(auto& archive, auto& self) {
+    archive("kind", self.kind_)("name", self.name_)("memory_kib", self.memory_);
+    archive("phase", self.phase_)("until", self.until_)("locked_since", self.locked_since_);
+    archive("waits", self.waits_);
+  }
+
+ private:
+  StartStep take(reactor::Instant now, const StartFacts& facts);
+  StartStep take(reactor::Instant now, const SizeRead& size);
+  StartStep take(reactor::Instant now, const StartAnswered& answer);
+  StartStep prepare(reactor::Instant now, const StartFacts& facts);
+  StartStep wait_for_answer(reactor::Instant now, const StartFacts::OtherHost& other);
+  StartStep wait_for_room(reactor::Instant now, const StartFacts& facts);
+  StartStep wait_for_lock(reactor::Instant now, const std::string& error);
+  StartStep wait_for_vm(reactor::Instant now, const StartFacts& facts);
+  StartStep wait(const Reason& why);
+  void enter(StartPhase phase, reactor::Instant until) {
+    phase_ = phase;
+    until_ = until;
+  }
+
+  StartKind kind_ = StartKind::start;
+  std::string name_;
+  Kib memory_;
+  StartPhase phase_ = StartPhase::wanted;
+  reactor::Instant until_{};  ///< time limit of the phase
+  std::optional<reactor::Instant> locked_since_;
+  std::optional<Reason> waits_;
+};
+
+}  // namespace actors
