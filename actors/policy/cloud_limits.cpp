@@ -86,7 +86,7 @@ void add_headroom(const Pool& pool, const std::vector<const Host*>& spares,
     return zones.try_emplace(cloud.zone, ZoneRoom{cloud.headroom}).first->second;
   };
   for (const Host* host : pool.in_order())
-    if (wait_for(*host) && (Pool::needed_by(*host) > 0 || awake.contains(host)))
+    if (takes_vms(*host) && (Pool::needed_by(*host) > 0 || awake.contains(host)))
       zone_of(*host) = zone_of(*host).with(*host);
   for (const bool for_largest : {true, false})
     for (const Host* host : spares) {
@@ -103,7 +103,7 @@ bool leaves_headroom(ClusterView& cluster, const Host& host) {
   ZoneRoom before{host.cloud->last().headroom}, after = before;
   for (const HostView& view : cluster.hosts()) {
     const Host& other = *view.host;
-    if (!view.wait || other.cloud->last().zone != host.cloud->last().zone) continue;
+    if (!view.usable || other.cloud->last().zone != host.cloud->last().zone) continue;
     if (other.reserve || !other.use.residents.empty()) before = before.with(other);
     if (other.reserve || view.is_in_use())
       after = after.with(other, coming_to(cluster.pool(), other, cluster.planned()));

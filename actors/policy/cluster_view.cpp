@@ -26,6 +26,13 @@ std::int64_t more_hosts_for(std::vector<Kib> vms, std::vector<Kib> free, Kib of_
   return std::ssize(free) - before;
 }
 
+// The defaults fit servers, and may be above the idle power of a small machine.
+HostWatts watts_of(const Host& host) {
+  const ports::Watts& watts = host.watts();
+  const std::int64_t asleep = host.actor.profile().powers_off() ? watts.off : watts.asleep;
+  return {{watts.idle}, {watts.full}, {std::min(asleep, watts.idle / 2)}};
+}
+
 // A host that sleeps will need some CPU for itself: as much as it did, or as the awake hosts do.
 void guess_own_use(std::span<HostView> hosts) {
   std::optional<Mcores> min;
@@ -52,21 +59,19 @@ std::int64_t HostView::fullness(const Load& need) const {
 HostView ClusterView::read(const Host& host) const {
   const HostActor& actor = host.actor;
   const bool awake = actor.state() == HostState::awake;
-  HostView out{.host = &host,
-               .cpu = awake ? host.load.demand() : CpuDemand{},
-               .memory = pool_.memory_of(host),
-               .max = host.terms.admission.max,
-               .capacity = pool_.capacity(host),
-               .watts = host.watts(),
-               .vms = std::ssize(host.use.residents) + std::ssize(host.starts),
-               .free_tickets = host.terms.admission.tickets,
-               .wait = actor.info() ? wait_for(host) : std::nullopt,
-               .awake = awake,
-               .may_sleep = host.sleeps_if_empty(),
-               .refused_sleep = actor.power().refused_sleep()};
-  if (actor.profile().powers_off()) out.watts.asleep = out.watts.off;
-  out.watts.asleep = std::min(out.watts.asleep, out.watts.idle / 2);  // the defaults fit servers
-  return out;
+  return {.host = &host,
+          .cpu = awake ? host.load.demand() : CpuDemand{},
+          .memory = pool_.memory_of(host),
+          .max = host.terms.admission.max,
+          .capacity = pool_.capacity(host),
+          .watts = watts_of(host),
+          .vms = std::ssize(host.use.residents) + std::ssize(host.starts),
+          .free_tickets = host.terms.admission.tickets,
+          .rank = ready_rank(host),
+          .usable = actor.info() && takes_vms(host),
+          .awake = awake,
+          .may_sleep = host.sleeps_if_empty(),
+          .refused_sleep = actor.power().refused_sleep()};
 }
 
 std::span<HostView> ClusterView::hosts() {
@@ -221,18 +226,19 @@ HostView* ClusterView::best(const CpuDemand& cpu, Kib memory, const VmActor* vm,
                             const auto& may_go_to) {
   const Load need{cpu.now, memory};
   HostView* best = nullptr;
-  std::array<std::int64_t, 9> lowest{};
+  std::tuple<bool, bool, bool, bool, ReadyRank, bool, Milliwatts, std::int64_t, std::int64_t>
+      lowest;
   for (HostView& host : hosts()) {
-    if (!host.wait || !host.fits(need)) continue;
+    if (!host.usable || !host.fits(need)) continue;
     const bool used = host.is_in_use();
     const bool rotate = pool_.settings.power.rotate && !host.awake;
-    const decltype(lowest) rank{vm && vm->failed_to_reach(host.host->name()) ? 1 : 0,
-                                host.vms > 0 && host.cpu.usual + cpu.usual > host.max.cpu ? 1 : 0,
-                                used ? 0 : 1,
-                                host.refused_sleep ? 1 : 0,
-                                *host.wait,
-                                host.has_ticket() ? 0 : 1,
-                                used ? 0 : host.watts.idle,
+    const decltype(lowest) rank{vm && vm->failed_to_reach(host.host->name()),
+                                host.vms > 0 && host.cpu.usual + cpu.usual > host.max.cpu,
+                                !used,
+                                host.refused_sleep,
+                                host.rank,
+                                !host.has_ticket(),
+                                used ? Milliwatts{} : host.watts.idle,
                                 rotate ? host.host->actor.record().sleeps() : 0,
                                 host.vms > 0 ? -host.fullness(need) : 0};
     if ((best && lowest <= rank) || !may_go_to(host)) continue;
@@ -276,8 +282,8 @@ std::int64_t ClusterView::hosts_needed() {
   std::vector<const HostView*> used;
   std::set<Kib> empty;
   for (const HostView& host : hosts()) {
-    if (host.wait && host.vms > 0) used.push_back(&host);
-    if (host.wait && host.vms == 0) empty.insert(host.max.memory);
+    if (host.usable && host.vms > 0) used.push_back(&host);
+    if (host.usable && host.vms == 0) empty.insert(host.max.memory);
   }
   if (empty.empty()) return std::ssize(used);
   std::ranges::stable_sort(used, std::ranges::greater{}, &HostView::memory);
@@ -296,7 +302,7 @@ std::int64_t ClusterView::hosts_needed() {
 Mcores ClusterView::free_cpu() {
   Mcores sum;
   for (const HostView& host : hosts())
-    if (host.wait && host.vms > 0)
+    if (host.usable && host.vms > 0)
       sum.count += std::max<std::int64_t>(host.max.cpu.count - host.cpu.now.count, 0);
   return sum;
 }

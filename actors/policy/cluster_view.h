@@ -15,20 +15,26 @@ namespace actors {
 /// Loads in mcores, one for each of the recent slots (load_history.h). The newest is the last.
 using Series = std::array<std::int32_t, kRecentSlots>;
 
+struct HostWatts {
+  Milliwatts idle, full;
+  Milliwatts asleep;  ///< in its own sleep mode
+};
+
 struct HostView {
   const Host* host = nullptr;
   CpuDemand cpu;  ///< of its VMs, and its own use
   Kib memory;
   Load max;  ///< what it admits
   Mcores capacity;
-  ports::Watts watts;  ///< `asleep` is for its own sleep mode
+  HostWatts watts;
   std::int64_t vms = 0;
   std::int64_t free_tickets = 0;  ///< negative if VMs wait for one
-  std::optional<int> wait{};      ///< see wait_for(); none: it can take no VMs
+  ReadyRank rank{};               ///< only if it is `usable`
+  bool usable = false;            ///< see takes_vms()
   bool awake = false, may_sleep = false, refused_sleep = false;
 
   /// The host is on anyway: it has VMs or waits for some, or it never sleeps.
-  bool is_in_use() const { return wait && (vms > 0 || (awake && !may_sleep)); }
+  bool is_in_use() const { return usable && (vms > 0 || (awake && !may_sleep)); }
   bool has_ticket() const { return free_tickets > 0; }
   bool fits(const Load& need) const;
   /// The used share of CPU or memory, whichever is larger. 1000 is full; it can be more.
@@ -65,7 +71,8 @@ class ClusterView {
   reactor::Instant now() const { return now_; }
   const Settings& settings() const { return pool_.settings; }
   const Scope& scope() const { return scope_; }
-  /// For the rare facts that the views lack.
+  /// The state before this plan. Unlike hosts(), it costs nothing, so a policy uses it to find out
+  /// whether there is anything to do.
   const Pool& pool() const { return pool_; }
 
   /// In the order of conf.yaml.

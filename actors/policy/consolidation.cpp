@@ -7,12 +7,8 @@
 namespace actors {
 
 using reactor::Instant;
-using namespace std::chrono_literals;
 
 namespace {
-
-constexpr std::size_t kTries = 3;  // that fail: of the most promising hosts, and of those in turn
-constexpr std::size_t kMaxDrains = 16;  // in one review; in a large pool, a tenth of the hosts
 
 bool is_quiet(const HostView& view) {
   const Host& host = *view.host;
@@ -34,7 +30,9 @@ bool keeps_a_vm(const Pool& pool, const Host& host) {
 
 // True if `a` uses less power than `b` when idle, or for each core, or for its memory.
 bool beats(const HostView& a, const HostView& b) {
-  const auto less = [](std::int64_t left, std::int64_t right) { return left < right * 9 / 10; };
+  const auto less = [](Milliwatts left, Milliwatts right) {
+    return left < right * tuning::kEfficientHostPct / 100;
+  };
   constexpr std::int64_t kGib = 1 << 20;
   return less(a.watts.idle, b.watts.idle) ||
          less(a.watts.full * (b.capacity.count / 100), b.watts.full * (a.capacity.count / 100)) ||
@@ -60,23 +58,23 @@ Instant Consolidation::pays_at(const HostView& host) const {
   const Instant last = last_arrival(host);
   if (last <= Instant{}) return last;
   const Duration takes = cluster_.pool().speed.time_for(host.memory);
-  return last +
-         std::max(host.host->terms.stay.hold, takes + 2 * host.host->actor.profile().up_takes);
+  return last + std::max(host.host->terms.stay.hold,
+                         takes + tuning::kPowerCycleFactor * host.host->actor.profile().up_takes);
 }
 
 // The longer a host has been as it is, the longer it is likely to stay so.
 Duration Consolidation::horizon(const HostView& host) const {
   const Duration age = cluster_.now() - std::max(last_arrival(host), began_);
-  return 1h + std::min<Duration>(age, 12h);
+  return tuning::kDrainHorizon + std::min(age, tuning::kMaxHorizonBonus);
 }
 
-// Ranks the drains by what they save within an hour, in mJ. A full host counts half, because its
-// VMs are less likely to fit elsewhere.
-std::int64_t Consolidation::promise(const HostView& host) const {
+// Ranks the drains by what they are likely to save.
+Millijoules Consolidation::promise(const HostView& host) const {
   VmView all;
   all.migration_takes = cluster_.pool().speed.time_for(host.memory) / host.vms;
-  const std::int64_t empty_pct = 100 - std::min<std::int64_t>(host.fullness() / 20, 50);
-  return CostModel::to_keep_on(host) * (1h / 1s) * empty_pct / 100 -
+  const std::int64_t discount_pct =
+      std::min<std::int64_t>(host.fullness(), 1'000) * tuning::kFullHostDiscountPct / 1'000;
+  return CostModel::to_keep_on(host) * tuning::kDrainHorizon * (100 - discount_pct) / 100 -
          packer_.model().migration(all) * host.vms;
 }
 
@@ -89,18 +87,19 @@ bool Consolidation::may_fit_elsewhere(const HostView& host) const {
                            : std::max<std::int64_t>(other->max.cpu.count - other->cpu.now.count, 0);
     memory += std::max<std::int64_t>(other->max.memory.count - other->memory.count, 0);
   }
-  return cpu >= host.cpu.now.count / 2 && memory >= host.memory.count * 9 / 10;
+  return cpu >= host.cpu.now.count * tuning::kMinRoomCpuPct / 100 &&
+         memory >= host.memory.count * tuning::kMinRoomMemoryPct / 100;
 }
 
-bool Consolidation::keeps_spares(std::int64_t most_hosts) const {
-  return hosts_with_spares(cluster_) <= std::max<std::int64_t>(most_hosts, 0) &&
+bool Consolidation::keeps_spares(std::int64_t max_hosts) const {
+  return hosts_with_spares(cluster_) <= std::max<std::int64_t>(max_hosts, 0) &&
          (headroom_ == Mcores{} || cluster_.free_cpu() >= headroom_);
 }
 
 Reason Consolidation::sum(ReasonCode code, const Packer::Mark& since) const {
   const Cost cost = packer_.since(since);
   const auto moves = std::ssize(cluster_.planned().targets) - since.moved;
-  return {code, {-cost.power, cost.shortage, moves, cost.migrations}};
+  return {code, {-cost.power.count, cost.shortage.count, moves, cost.migrations.count}};
 }
 
 // A host is not emptied if it would then stay awake as a spare.
@@ -128,13 +127,14 @@ void Consolidation::replace_by(HostView& spare) {
     if (packer_.drain(*host, horizon(*host))) {
       shortest = std::min(shortest, horizon(*host));
       drains.push_back({host->host->name(), sum(ReasonCode::drain_planned, own)});
-    } else if (++failures == kTries) {
+    } else if (++failures == tuning::kDrainsTried) {
       break;
     }
   }
-  const std::int64_t wake = spare.watts.idle * (2 * spare.host->actor.ready_in() / 1s);
-  if (spare.vms == 0 || packer_.since(before).over(shortest) + wake >= 0 || !keeps_spares(needed) ||
-      !leaves_headroom(cluster_, *spare.host))
+  const Millijoules wake =
+      spare.watts.idle * (tuning::kPowerCycleFactor * spare.host->actor.ready_in());
+  if (spare.vms == 0 || packer_.since(before).over(shortest) + wake >= Millijoules{} ||
+      !keeps_spares(needed) || !leaves_headroom(cluster_, *spare.host))
     return packer_.undo(before);
   drains_.insert(drains_.end(), drains.begin(), drains.end());
 }
@@ -142,30 +142,33 @@ void Consolidation::replace_by(HostView& spare) {
 // A host with few VMs may only wait for the end of a hold. It takes no VMs meanwhile, because its
 // own drain will be cheaper.
 std::vector<Note> Consolidation::run(std::int64_t& turn) {
-  std::vector<std::pair<std::int64_t, HostView*>> ranked, waiting;
+  std::vector<std::pair<Millijoules, HostView*>> ranked, waiting;
   for (HostView& host : cluster_.hosts()) {
-    if (!host.may_sleep || host.vms == 0 || !host.wait) continue;
-    const Instant at = is_quiet(host) ? pays_at(host) : cluster_.now() + 10s;
+    if (!host.may_sleep || host.vms == 0 || !host.usable) continue;
+    const Instant at = is_quiet(host) ? pays_at(host) : cluster_.now() + tuning::kBusyHostInterval;
     (at > cluster_.now() ? waiting : ranked).emplace_back(-promise(host), &host);
     if (at > cluster_.now() && may_fit_elsewhere(host)) due_ = std::min(due_, at);
   }
   std::ranges::sort(ranked);
   if (ranked.empty()) return {};
   for (const auto& [rank, host] : waiting)
-    if (rank < ranked.front().first && host->vms + 2 <= ranked.front().second->vms &&
+    if (rank < ranked.front().first &&
+        host->vms + tuning::kSmallerByVms <= ranked.front().second->vms &&
         !keeps_a_vm(cluster_.pool(), *host->host))
       packer_.close(*host);
   for (const auto& [rank, host] : ranked)
     candidates_.push_back(host);
 
-  const std::size_t max = std::max<std::size_t>(candidates_.size() / 10, kMaxDrains);
+  const std::size_t max =
+      std::max<std::size_t>(candidates_.size() * tuning::kMaxDrainsPct / 100, tuning::kMaxDrains);
   auto next = candidates_.begin();
-  for (std::size_t failures = 0; next != candidates_.end() &&
-                                 failures < kTries * (1 + drains_.size()) && drains_.size() < max;
+  for (std::size_t failures = 0;
+       next != candidates_.end() && failures < tuning::kDrainsTried * (1 + drains_.size()) &&
+       drains_.size() < max;
        ++next)
     if (!drain(**next)) ++failures;
   const auto rest = static_cast<std::size_t>(candidates_.end() - next);
-  for (std::size_t tries = 0; tries < std::min(rest, kTries); ++tries)
+  for (std::size_t tries = 0; tries < std::min(rest, tuning::kDrainsTried); ++tries)
     drain(*next[++turn % static_cast<std::int64_t>(rest)]);
   for (HostView* spare : packer_.spare_kinds())
     if (std::ranges::any_of(candidates_,

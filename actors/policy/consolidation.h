@@ -24,9 +24,9 @@ class Consolidation {
   reactor::Instant last_arrival(const HostView& host) const;
   reactor::Instant pays_at(const HostView& host) const;
   Duration horizon(const HostView& host) const;
-  std::int64_t promise(const HostView& host) const;
+  Millijoules promise(const HostView& host) const;
   bool may_fit_elsewhere(const HostView& host) const;
-  bool keeps_spares(std::int64_t most_hosts) const;
+  bool keeps_spares(std::int64_t max_hosts) const;
   bool drain(HostView& host);
   void replace_by(HostView& spare);
   Reason sum(ReasonCode code, const Packer::Mark& since) const;

@@ -8,7 +8,8 @@ namespace actors {
 namespace {
 
 // These limits keep all sums within 64 bits, whatever a host reports.
-constexpr std::int64_t kMaxMcores = 4'000'000, kMaxPrice = 100'000'000;
+constexpr std::int64_t kMaxMcores = 4'000'000;
+constexpr Milliwatts kMaxPrice{100'000'000};
 
 std::int64_t root_of(std::int64_t square) {
   if (square <= 0) return 0;
@@ -37,20 +38,16 @@ std::int64_t expected_excess(std::int64_t mean, std::int64_t variance, std::int6
 
 }  // namespace
 
-// Peaks that repeat count with their average, but without the largest. They have ended if the pause
-// since the last one is clearly longer than all pauses before.
-//
-// A single peak may return, too, so a quarter of the highest counts. But not in the first half hour
-// of a new history, when the VMs boot.
+// Peaks that repeat count with their average, but without the largest.
 Peaks peaks_of(const Series& series, Mcores limit) {
   std::int64_t sum = 0, peak = 0, largest = 0, pause = 0, longest = 0, slots = 0;
-  std::int64_t recorded = series.front() > 0 ? kSlotsOfHour : 0, highest = 0;
+  std::int64_t recorded = series.front() > 0 ? tuning::kBootSlots : 0, highest = 0;
   for (const std::int64_t load : series) {
     if (recorded > 0 || load > 0) ++recorded;
     if (const std::int64_t excess = load - limit.count; excess > 0) {
       if (pause > 0) peak = 0;
       if (slots > 0) longest = std::max(longest, pause);
-      if (recorded > kSlotsOfHour / 2) highest = std::max(highest, excess);
+      if (recorded > tuning::kBootSlots) highest = std::max(highest, excess);
       pause = 0;
       sum += excess;
       largest = std::max(largest, peak += excess);
@@ -59,18 +56,18 @@ Peaks peaks_of(const Series& series, Mcores limit) {
     }
     if (sum > 0) ++slots;
   }
-  const bool goes_on = longest > 0 && pause <= longest * 3 / 2 + 2;
+  const bool goes_on =
+      longest > 0 && pause <= longest * tuning::kPeaksStoppedPct / 100 + tuning::kPeaksStoppedSlots;
   return {{goes_on ? (sum - largest) / slots : 0},
-          {highest / 4},
+          {highest * tuning::kSinglePeakPct / 100},
           goes_on,
           longest > 0 || (sum > 0 && pause > 0)};
 }
 
-// A shortage that comes by chance lasts until a host has woken. If hosts wake within seconds, most
-// of it never happens.
 CostModel::CostModel(ClusterView& cluster, Shortage shortage)
     : cluster_(cluster), shortage_(shortage) {
-  std::int64_t full = 0, mcores = 0, hosts = 0;
+  Milliwatts full;
+  std::int64_t mcores = 0, hosts = 0;
   bool slow = false;
   for (const HostView& host : cluster.hosts()) {
     if (host.capacity <= Mcores{}) continue;
@@ -81,10 +78,10 @@ CostModel::CostModel(ClusterView& cluster, Shortage shortage)
     ++hosts;
   }
   if (hosts == 0) return;
-  idle_ = std::max<std::int64_t>(idle_ / hosts, 1'000);
-  const std::int64_t of_core = std::max(full, hosts * idle_) * 1'000 / mcores;
+  idle_ = std::max(idle_ / hosts, {1'000});
+  const Milliwatts of_core = std::max(full, idle_ * hosts) * 1'000 / mcores;
   core_ = std::min(of_core * cluster.settings().pack_performance, kMaxPrice);
-  risk_pct_ = slow ? 100 : 40;
+  risk_pct_ = slow ? 100 : tuning::kFastWakeRiskPct;
 }
 
 Mcores CostModel::overload_limit(const HostView& host) const {
@@ -95,30 +92,31 @@ Peaks CostModel::peaks(const HostView& host) const {
   return peaks_of(cluster_.series(host), overload_limit(host));
 }
 
-std::int64_t CostModel::price(std::int64_t lacking_mcores) const {
-  return std::clamp<std::int64_t>(lacking_mcores, 0, kMaxMcores) * core_ / 1'000;
+Milliwatts CostModel::price(std::int64_t lacking_mcores) const {
+  return core_ * std::clamp<std::int64_t>(lacking_mcores, 0, kMaxMcores) / 1'000;
 }
 
-// An overload lasts until the load has fallen clearly below its limit, so that it does not
-// return at once.
 Cost CostModel::smooth(const HostView& host, const CpuDemand& cpu) const {
   const std::int64_t capacity = std::max<std::int64_t>(host.capacity.count, 1);
   const std::int64_t load = std::min(cpu.usual.count, kMaxMcores);
   Cost out{.power = std::min((host.watts.full - host.watts.idle) * load / capacity, kMaxPrice)};
   const std::int64_t limit = overload_limit(host).count;
+  const std::int64_t relieved =
+      (host.max.cpu.count + (tuning::kHysteresisDivisor - 1) * limit) / tuning::kHysteresisDivisor;
   if (shortage_ != Shortage::expected)
-    out.shortage += price(cpu.now.count - std::min((host.max.cpu.count + 2 * limit) / 3, limit));
+    out.shortage += price(cpu.now.count - std::min(relieved, limit));
   if (shortage_ == Shortage::present) return out;
   const std::int64_t ucores = expected_excess(load + cpu.rise.count, cpu.variance, limit);
-  out.shortage += std::min(ucores, kMaxMcores * 1'000) * (core_ * risk_pct_ / 100) / 1'000'000;
+  out.shortage += core_ * risk_pct_ / 100 * std::min(ucores, kMaxMcores * 1'000) / 1'000'000;
   return out;
 }
 
-std::int64_t CostModel::estimate(const HostView& host, const CpuDemand& cpu) const {
-  return smooth(host, cpu).milliwatts();
+Milliwatts CostModel::estimate(const HostView& host, const CpuDemand& cpu) const {
+  return smooth(host, cpu).rate();
 }
 
-// A host that may have to swap lacks a core for each GiB that its VMs have too much, and one more.
+// If a host may have to swap, that costs as much as one lacking core, plus one for each GiB too
+// much.
 Cost CostModel::of(const HostView& host, std::span<VmView* const> vms, std::int64_t times) const {
   CpuDemand cpu = host.cpu;
   std::int64_t excess_kib = host.memory.count - host.max.memory.count;
@@ -142,16 +140,14 @@ Cost CostModel::of(const HostView& host, std::span<VmView* const> vms, std::int6
   return out;
 }
 
-std::int64_t CostModel::to_keep_on(const HostView& host) {
-  return host.may_sleep || !host.awake ? host.watts.idle - host.watts.asleep : 0;
+Milliwatts CostModel::to_keep_on(const HostView& host) {
+  return host.may_sleep || !host.awake ? host.watts.idle - host.watts.asleep : Milliwatts{};
 }
 
-// Both hosts are busy with the migration, and the VM loses about a tenth of its speed meanwhile.
-// The fixed part stands for the risk of each migration, and for the people who watch the pool.
-std::int64_t CostModel::migration(const VmView& vm) const {
-  constexpr std::int64_t kFixedS = 150;
-  const std::int64_t seconds = vm.migration_takes.count() / 1'000;
-  return idle_ * (kFixedS + 2 * seconds) + price(vm.cpu.now.count / 10) * seconds;
+// Both hosts are busy with the migration.
+Millijoules CostModel::migration(const VmView& vm) const {
+  const Milliwatts slowdown = price(vm.cpu.now.count * tuning::kMigrationSlowdownPct / 100);
+  return idle_ * tuning::kMigrationPenalty + (idle_ * 2 + slowdown) * vm.migration_takes;
 }
 
 }  // namespace actors

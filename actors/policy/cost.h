@@ -4,19 +4,20 @@
 #pragma once
 
 #include "actors/policy/cluster_view.h"
+#include "actors/policy/tuning.h"
 
 namespace actors {
 
 struct Cost {
-  std::int64_t power = 0;       ///< mW
-  std::int64_t shortage = 0;    ///< mW; the price of the CPU that VMs lack or may lack
-  std::int64_t migrations = 0;  ///< mJ
+  Milliwatts power{};
+  Milliwatts shortage{};  ///< the price of the CPU that VMs lack or may lack
+  Millijoules migrations{};
 
-  std::int64_t milliwatts() const { return power + shortage; }
-  /// Millijoules, if the load stays for this time.
-  std::int64_t over(Duration horizon) const {
-    return milliwatts() * (horizon.count() / 1'000) + migrations;
-  }
+  Milliwatts rate() const { return power + shortage; }
+  /// The sum, if the load stays for this time.
+  Millijoules over(Duration horizon) const { return rate() * horizon + migrations; }
+  /// For a change of the cost.
+  bool pays_within(Duration horizon) const { return over(horizon) < Millijoules{}; }
   Cost operator+(const Cost& other) const {
     return {power + other.power, shortage + other.shortage, migrations + other.migrations};
   }
@@ -50,24 +51,23 @@ class CostModel {
   /// away.
   Cost of(const HostView& host, std::span<VmView* const> vms = {}, std::int64_t times = 1) const;
   /// Like of(), but fast: it does not look for peaks that repeat.
-  std::int64_t estimate(const HostView& host, const CpuDemand& cpu) const;
+  Milliwatts estimate(const HostView& host, const CpuDemand& cpu) const;
   /// The peaks above the overload limit that the host's VMs have had together.
   Peaks peaks(const HostView& host) const;
-  /// What the host uses more if it is on and idle, in mW.
-  static std::int64_t to_keep_on(const HostView& host);
-  /// In mJ.
-  std::int64_t migration(const VmView& vm) const;
+  /// How much more the host uses if it is on and idle, instead of asleep.
+  static Milliwatts to_keep_on(const HostView& host);
+  Millijoules migration(const VmView& vm) const;
 
  private:
   Cost smooth(const HostView& host, const CpuDemand& cpu) const;
   Mcores overload_limit(const HostView& host) const;
-  std::int64_t price(std::int64_t lacking_mcores) const;
+  Milliwatts price(std::int64_t lacking_mcores) const;
 
   ClusterView& cluster_;
   Shortage shortage_;
-  std::int64_t core_ = 0;        ///< mW for each core that VMs lack
+  Milliwatts core_;              ///< the price of each core that VMs lack
   std::int64_t risk_pct_ = 100;  ///< how much a shortage counts that may come by chance
-  std::int64_t idle_ = 0;        ///< mW of an average host
+  Milliwatts idle_;              ///< of an average host
 };
 
 }  // namespace actors

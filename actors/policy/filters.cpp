@@ -18,7 +18,7 @@ Reason refusal(const Placement& it, ReasonCode code, std::string detail = {}) {
 Verdict usable(const Placement& it) {
   const Host& host = it.target;
   const bool is_home = !it.new_vm && it.pool.vms.at(it.vm).actor.host() == host.name();
-  if (!is_home && host.position && host.actor.info() && wait_for(host)) return {};
+  if (!is_home && host.position && host.actor.info() && takes_vms(host)) return {};
   return refusal(it, ReasonCode::host_unusable);
 }
 
@@ -70,17 +70,21 @@ constexpr std::array kFilters{usable, room, source, doubt, cloud, rules, capabil
 
 }  // namespace
 
-std::optional<int> wait_for(const Host& host) {
+bool takes_vms(const Host& host) {
+  const HostActor& actor = host.actor;
+  return !actor.in_maintenance() && !actor.quarantined_until() && is_usable(actor.state()) &&
+         !(host.cloud && host.cloud->why_closed());
+}
+
+ReadyRank ready_rank(const Host& host) {
   constexpr std::array kStepsS{15, 30, 60, 120, 180, 240, 360};
   const HostActor& actor = host.actor;
-  const HostState state = actor.state();
-  if (actor.in_maintenance() || actor.quarantined_until() || !is_usable(state)) return std::nullopt;
-  if (host.cloud && host.cloud->why_closed()) return std::nullopt;
-  if (state == HostState::awake) return 0;
-  auto step = std::ranges::upper_bound(kStepsS, actor.ready_in().count() / 1'000) - kStepsS.begin();
-  if (state != HostState::waking && !actor.record().is_reliable()) step += std::ssize(kStepsS) + 1;
-  const int within = state == HostState::waking ? 1 : state == HostState::asleep ? 2 : 3;
-  return static_cast<int>(step) * 3 + within;
+  if (actor.state() == HostState::awake) return {};
+  const auto* step = std::ranges::upper_bound(kStepsS, actor.ready_in().count() / 1'000);
+  const auto time = static_cast<std::uint8_t>(step - kStepsS.begin());
+  if (actor.state() == HostState::waking) return {false, time, ReadyRank::waking};
+  return {!actor.record().is_reliable(), time,
+          actor.state() == HostState::asleep ? ReadyRank::asleep : ReadyRank::suspending};
 }
 
 std::optional<Reason> why_not(const Placement& placement) {
@@ -98,7 +102,7 @@ std::optional<Reason> why_not_in_detail(const Placement& placement) {
   if (const auto until = host.actor.quarantined_until())
     return Reason{.code = ReasonCode::host_quarantined, .clears_at = until};
   if (auto why = host.cloud ? host.cloud->why_closed() : std::nullopt) return why;
-  return wait_for(host) ? why_not(placement) : is(name_of(host.actor.state()));
+  return takes_vms(host) ? why_not(placement) : is(name_of(host.actor.state()));
 }
 
 }  // namespace actors

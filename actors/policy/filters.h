@@ -6,10 +6,18 @@
 
 namespace actors {
 
-/// Ranks the host by how soon it can take VMs; 0: it is awake. Times count in coarse steps, so that
-/// small differences do not matter. Within a step the order is: waking, asleep, falling asleep.
-/// Sleeping hosts whose wakes often fail come last. None: the host cannot be used.
-std::optional<int> wait_for(const Host& host);
+/// True if the host can get VMs, now or after a wake.
+bool takes_vms(const Host& host);
+
+/// Orders such hosts by how soon they are ready. An awake host has the lowest rank.
+struct ReadyRank {
+  enum State : std::uint8_t { awake, waking, asleep, suspending };
+  bool unreliable = false;  ///< it sleeps, and its wakes often fail
+  std::uint8_t time = 0;    ///< in coarse steps, so that small differences do not matter
+  State state = awake;
+  friend auto operator<=>(const ReadyRank&, const ReadyRank&) = default;
+};
+ReadyRank ready_rank(const Host& host);
 
 /// Who asks. This decides which filters apply.
 enum class Asker {

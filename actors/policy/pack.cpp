@@ -10,12 +10,8 @@
 namespace actors {
 
 using reactor::Instant;
-using namespace std::chrono_literals;
 
 namespace {
-
-// A move that ends a shortage must pay within these times.
-constexpr Duration kPeakLasts = 5min, kRepeatsLast = 1h;
 
 // A VM that is alone on its host would need as much elsewhere, unless it has to wait for CPU.
 bool is_overloaded(const Pool& pool, const Host& host) {
@@ -24,7 +20,8 @@ bool is_overloaded(const Pool& pool, const Host& host) {
                     pool.load_pct(host).value_or(0) >= pool.settings.pack_overload_average_pct;
   return (busy || pool.short_of_memory(host)) && host.position &&
          host.actor.state() == HostState::awake &&
-         (host.use.residents.size() > 1 || host.load.demand().lack.count * 20 > all);
+         (host.use.residents.size() > 1 ||
+          host.load.demand().lack.count * 100 > all * tuning::kLoneVmLackPct);
 }
 
 Reason figures(ReasonCode code, const Pool& pool, const Host& host) {
@@ -74,14 +71,15 @@ bool waits_for_a_boot(const VmViews& vms) {
 void end_overload(ClusterView& cluster, HostView& host, const Packer::Why& why) {
   const std::size_t before = cluster.steps();
   const VmViews vms = cluster.vms_on(host);
-  Packer{cluster, Shortage::both}.relieve(host, Motive::overload, kPeakLasts, why);
+  Packer{cluster, Shortage::both}.relieve(host, Motive::overload, tuning::kPeakHorizon, why);
   if (waits_for_a_boot(vms)) {
     cluster.undo(before);
-    Packer{cluster, Shortage::present}.relieve_at_once(host, kPeakLasts, why);
-    Packer{cluster, Shortage::both}.relieve(host, Motive::overload, kPeakLasts, why);
+    Packer{cluster, Shortage::present}.relieve_at_once(host, tuning::kPeakHorizon, why);
+    Packer{cluster, Shortage::both}.relieve(host, Motive::overload, tuning::kPeakHorizon, why);
   }
   if (is_too_full(cluster, host))
-    Packer{cluster, Shortage::present}.relieve(host, Motive::overload, 12h, why);
+    Packer{cluster, Shortage::present}.relieve(host, Motive::overload, tuning::kLastResortHorizon,
+                                               why);
 }
 
 // Tickets are given in the order of the requests. So the VMs of a drain leave the queue of a host
@@ -118,9 +116,11 @@ void rebalance(ClusterView& cluster) {
       continue;
     if (host.cpu.peak + host.cpu.rise <= host.max.cpu) continue;
     if (!packer) packer.emplace(cluster, Shortage::expected);
-    if (packer->model().of(host).shortage < host.watts.idle / 2) continue;
+    if (packer->model().of(host).shortage < host.watts.idle * tuning::kRebalanceAboveIdlePct / 100)
+      continue;
     packer->relieve(
-        host, Motive::rebalance, packer->model().peaks(host).repeat ? kRepeatsLast : kPeakLasts,
+        host, Motive::rebalance,
+        packer->model().peaks(host).repeat ? tuning::kRepeatedPeakHorizon : tuning::kPeakHorizon,
         [&](const VmView&) {
           return Reason{.code = ReasonCode::peak_expected, .about = host.host->name().text};
         });
@@ -136,10 +136,8 @@ bool has_had_a_peak(const ClusterView& cluster, const Host& host) {
   return peaks_of(sum, pool.capacity(host)).ended;
 }
 
-// Nobody knows how much CPU the VMs of a saturated host lack. If hosts wake slowly and the guess is
-// too low, a second wake costs much more than a host that wakes in vain. So we prepare for twice
-// the load, unless an earlier peak has shown that these pass. A host that has never woken shows
-// that it is slow while it wakes.
+// The CPU to wake for saturated hosts, if hosts wake slowly. A host does not count if an earlier
+// peak has passed by itself. A host that has never woken shows that it is slow while it wakes.
 Mcores unknown_need(ClusterView& cluster) {
   Mcores lack;
   bool slow = false;
@@ -151,15 +149,15 @@ Mcores unknown_need(ClusterView& cluster) {
     if (view.awake && (relieved || is_overloaded(cluster.pool(), host)) &&
         !has_had_a_peak(cluster, host))
       lack = lack + host.load.demand().lack;
-    if (view.wait && host.actor.state() == HostState::waking)
+    if (view.usable && host.actor.state() == HostState::waking)
       slow |= host.actor.profile().is_slow() || cluster.now() - host.actor.since() >= kSlowWake;
     else if (view.vms > 0)
       slow |= host.actor.profile().is_slow() && (!view.awake || !host.use.coming.empty());
   }
-  return slow ? Mcores{lack.count * 3} : Mcores{};
+  return slow ? lack * tuning::kUnknownLackFactor : Mcores{};
 }
 
-// For `growth`, a host wakes only if half of this room is gone, so that it does not go on and off.
+// `growth`: the CPU that should stay free.
 std::set<HostId> wakes_for(ClusterView& cluster, Mcores growth) {
   const Mcores unknown = unknown_need(cluster);
   Mcores free = cluster.free_cpu();
@@ -168,7 +166,9 @@ std::set<HostId> wakes_for(ClusterView& cluster, Mcores growth) {
   for (const Host* host : spare_hosts(cluster.pool())) {
     const HostView& view = *cluster.find(*host);
     if (view.vms > 0) continue;
-    if (free >= unknown && (host->reserve || view.awake ? free : free + free) >= growth) break;
+    if (free >= unknown &&
+        (host->reserve || view.awake ? free : free * 100 / tuning::kGrowthWakePct) >= growth)
+      break;
     out.insert(host->name());
     free = free + view.max.cpu;
   }
@@ -195,14 +195,13 @@ Plan Pack::plan(ClusterView& cluster) {
 }
 
 void Pack::relieve(ClusterView& cluster, const Host& host, Plan& plan) {
-  constexpr Duration kRetry = 3s;
   const Pool& pool = cluster.pool();
   Stuck& stuck = stuck_[host.name()];
   if (cluster.now() >= stuck.retry_at) {
     HostView& view = *cluster.find(host);
     const std::size_t before = cluster.steps();
     const Packer::Why why = [&](const VmView& vm) { return why_it_leaves(pool, host, vm.id); };
-    stuck = {cluster.now() + kRetry, why_in_doubt(pool, host.name())};
+    stuck = {cluster.now() + tuning::kReliefInterval, why_in_doubt(pool, host.name())};
     if (!stuck.why && is_too_full(cluster, view)) {
       end_overload(cluster, view, why);
       if (cluster.steps() == before && host.use.leaving.empty())
@@ -212,35 +211,34 @@ void Pack::relieve(ClusterView& cluster, const Host& host, Plan& plan) {
   if (stuck.why) plan.notes.push_back({host.name(), *stuck.why});
 }
 
-// After moves, the load gets time to settle.
 void Pack::review(ClusterView& cluster, Plan& plan) {
-  constexpr Duration kSoonest = 2s, kEvery = 30s, kSettlesEach = 6s, kSettlesMost = 2min;
   const Instant now = cluster.now();
   if (!began_) began_ = now;
   std::erase_if(stuck_,
                 [&](const auto& host) { return !cluster.pool().hosts.contains(host.first); });
   observe_growth(cluster);
   rebalance(cluster);
-  review_at_ = now + std::clamp<Duration>((now - *began_) / 4, kSoonest, kEvery);
+  review_at_ = now + std::clamp<Duration>((now - *began_) * tuning::kReviewIntervalOfAgePct / 100,
+                                          tuning::kMinReviewInterval, tuning::kMaxReviewInterval);
   if (cluster.steps() > 0 || waits_for_history(cluster, *began_)) return;
   Consolidation consolidation{cluster, *began_, headroom_};
   plan.drains = consolidation.run(next_drain_);
   const auto moves = static_cast<std::int64_t>(cluster.steps());
-  review_at_ = moves > 0 ? now + std::min(moves * kSettlesEach, kSettlesMost)
-                         : std::clamp(consolidation.due(), now + kSoonest, review_at_);
+  review_at_ = moves > 0
+                   ? now + std::min(moves * tuning::kSettleTimePerMove, tuning::kMaxSettleTime)
+                   : std::clamp(consolidation.due(), now + tuning::kMinReviewInterval, review_at_);
 }
 
-// The empty host that wakes first says how long the load can grow. No host can claim more headroom
-// than two usual hosts have. A little growth fits above the admission limit.
+// Sets `headroom_` to the load that may come while a host boots. The boot time is that of the
+// fastest empty host. The limits refer to a host of median size.
 void Pack::observe_growth(ClusterView& cluster) {
-  constexpr Duration kHostsReport = 1min;  // after a start; their first samples are no growth
-  if (cluster.now() - *began_ < kHostsReport) return;
+  if (cluster.now() - *began_ < tuning::kGrowthWarmUp) return;
   std::optional<std::pair<bool, Duration>> fastest;
   std::vector<Mcores> sizes;
   Mcores load;
   bool is_slow = false;
   for (const HostView& host : cluster.hosts()) {
-    if (!host.wait) continue;
+    if (!host.usable) continue;
     const PowerProfile& profile = host.host->actor.profile();
     const std::pair rank{host.vms > 0, profile.up_takes};
     if (profile.may_sleep && (!fastest || rank < *fastest)) {
@@ -255,15 +253,16 @@ void Pack::observe_growth(ClusterView& cluster) {
   growth_.observe(cluster.now(), load, fastest->second);
   const auto usual = sizes.begin() + (std::ssize(sizes) - 1) / 2;
   std::ranges::nth_element(sizes, usual);
-  headroom_ = {
-      std::clamp<std::int64_t>(growth_.likely().count - usual->count / 10, 0, 2 * usual->count)};
+  headroom_ = std::clamp(growth_.likely() - *usual * tuning::kFreeGrowthPct / 100, {},
+                         *usual * tuning::kMaxGrowthHosts);
 }
 
 std::vector<Reason> Pack::explain(ClusterView& cluster, const Host& host) const {
   HostView* view = cluster.find(host);
   if (!view || !view->awake || view->vms == 0) return {};
   const Cost cost = CostModel{cluster, Shortage::expected}.of(*view);
-  std::vector<Reason> out{{ReasonCode::host_costs, {view->watts.idle + cost.power, cost.shortage}}};
+  std::vector<Reason> out{
+      {ReasonCode::host_costs, {(view->watts.idle + cost.power).count, cost.shortage.count}}};
   if (view->may_sleep)
     out.push_back(
         Consolidation{cluster, began_.value_or(cluster.now()), headroom_}.appraise(*view));
@@ -278,8 +277,9 @@ std::optional<Reason> Pack::explain(ClusterView& cluster, const VmId& vm, const 
   const VmViews vms{&view};
   const Cost cost = model.of(*target, vms) - model.of(*target) + model.of(*view.host, vms, -1) -
                     model.of(*view.host);
-  const std::int64_t wakes = target->is_in_use() ? 0 : CostModel::to_keep_on(*target);
-  return Reason{ReasonCode::move_costs, {cost.power + wakes, cost.shortage, model.migration(view)}};
+  const Milliwatts wakes = target->is_in_use() ? Milliwatts{} : CostModel::to_keep_on(*target);
+  return Reason{ReasonCode::move_costs,
+                {(cost.power + wakes).count, cost.shortage.count, model.migration(view).count}};
 }
 
 }  // namespace actors

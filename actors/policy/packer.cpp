@@ -9,11 +9,6 @@ namespace actors {
 
 namespace {
 
-// How many of the most promising candidates get an exact cost.
-constexpr std::size_t kTargetsTried = 3, kGroupsTried = 6, kKindsTried = 4;
-// In a large pool, the best of so many hosts with room is good enough. Kubernetes does the same.
-constexpr std::size_t kTargetsRated = 100;
-
 /// Calls `take` for the items in the order of their rank, until it returns false.
 template <class Rank, class Item>
 void best_first(std::vector<std::pair<Rank, Item>>& items, const auto& take) {
@@ -86,30 +81,29 @@ std::optional<Packer::Target> Packer::best_target(const Group& group, bool doubt
   const std::size_t first = *group.host().host->position * others / cluster_.hosts().size();
   for (std::size_t next = 0; next < others; ++next) {
     add(targets_[first + next < others ? first + next : first + next - others]);
-    if (hosts.size() < kTargetsRated) continue;
+    if (hosts.size() < tuning::kTargetsRated) continue;
     if (const auto best = best_of(std::exchange(hosts, {}), group)) return best;
   }
   return best_of(hosts, group);
 }
 
-// Costs within a watt count as equal. Then the fullest host wins, so that others can be emptied.
-// VMs that lack CPU prefer a host that can take them at once.
 std::optional<Packer::Target> Packer::best_of(const std::vector<HostView*>& hosts,
                                               const Group& group) {
-  constexpr std::int64_t kWatt = 1'000, kDelay = 20 * kWatt;
   using Rank = std::tuple<bool, std::int64_t, std::int64_t>;
   const Load need{group.cpu.now, group.memory};
   const bool urgent = group.host().cpu.lack > Mcores{};
-  const auto rank_of = [&](const HostView& host, std::int64_t milliwatts) {
-    const std::int64_t delay = urgent && (!host.awake || !host.has_ticket()) ? kDelay : 0;
-    return Rank{is_doubtful(group, host), (milliwatts + delay) / kWatt, -host.fullness(need)};
+  const auto rank_of = [&](const HostView& host, Milliwatts cost) {
+    const Milliwatts delay =
+        urgent && (!host.awake || !host.has_ticket()) ? tuning::kDelayPenalty : Milliwatts{};
+    return Rank{is_doubtful(group, host), (cost + delay).count / tuning::kCostStep.count,
+                -host.fullness(need)};
   };
   std::vector<std::pair<Rank, HostView*>> candidates;
   candidates.reserve(hosts.size());
   for (HostView* host : hosts) {
     CpuDemand sum = host->cpu;
     sum.add(group.cpu);
-    const std::int64_t more = model_.estimate(*host, sum) - model_.estimate(*host, host->cpu);
+    const Milliwatts more = model_.estimate(*host, sum) - model_.estimate(*host, host->cpu);
     candidates.emplace_back(rank_of(*host, more), host);
   }
   std::optional<Target> best;
@@ -117,9 +111,9 @@ std::optional<Packer::Target> Packer::best_of(const std::vector<HostView*>& host
   best_first(candidates, [&](HostView* host) {
     if (!allows(group, *host)) return true;
     const Cost cost = model_.of(*host, group.vms) - model_.of(*host);
-    if (!best || rank_of(*host, cost.milliwatts()) < rank_of(*best->host, best->cost.milliwatts()))
+    if (!best || rank_of(*host, cost.rate()) < rank_of(*best->host, best->cost.rate()))
       best = {host, cost};
-    return ++tried < kTargetsTried;
+    return ++tried < tuning::kTargetsTried;
   });
   return best;
 }
@@ -147,7 +141,7 @@ bool Packer::move_with_room(const Group& group, Motive motive, const Why& why) {
     if (!allows(group, *host)) return true;
     moved = make_room(*host, group, motive) && allows(group, *host);
     moved ? move(group, *host, motive, why) : undo(before);
-    return !moved && ++tried < kTargetsTried;
+    return !moved && ++tried < tuning::kTargetsTried;
   });
   return moved;
 }
@@ -167,8 +161,8 @@ bool Packer::make_room(HostView& on, const Group& group, Motive motive) {
                 [&](const Group& other) { return !exchanges && other.memory >= group.memory; });
   const auto lacking = [&] { return (on.memory + group.memory).count - on.max.memory.count; };
   HostView& source = group.host();
-  std::int64_t cpu_left = group.cpu.now.count / 2;
-  for (std::size_t tries = 0; lacking() > 0 && !others.empty() && tries < 2 * kGroupsTried;
+  std::int64_t cpu_left = group.cpu.now.count * tuning::kMaxExchangeCpuPct / 100;
+  for (std::size_t tries = 0; lacking() > 0 && !others.empty() && tries < 2 * tuning::kGroupsTried;
        ++tries) {
     const auto next = std::ranges::min_element(others, {}, [&](const Group& other) {
       const std::int64_t spare = other.memory.count - lacking();
@@ -188,11 +182,11 @@ bool Packer::make_room(HostView& on, const Group& group, Motive motive) {
   return on.fits({group.cpu.now, group.memory});
 }
 
-// Makes the move that gains the most for what its migrations cost. False: none pays. A move that
-// takes most of the shortage along does not count, because its gain may be noise.
+// Makes the move that gains the most for what its migrations cost. False: none pays.
 bool Packer::move_best(const Relief& relief) {
   const auto merit = [&](const Cost& change) {
-    return -change.over(relief.horizon) / std::max<std::int64_t>(change.migrations / 1'000, 1);
+    return -change.over(relief.horizon).count /
+           std::max<std::int64_t>(change.migrations.count / 1'000, 1);
   };
   const Cost stays = model_.of(relief.host);
   const std::vector<Group> groups = groups_on(relief.host, relief.motive);
@@ -201,7 +195,7 @@ bool Packer::move_best(const Relief& relief) {
   for (const Group& group : groups) {
     const Cost& change = leaves.emplace_back(model_.of(relief.host, group.vms, -1) - stays +
                                              Cost{.migrations = group.migrations});
-    if (const std::int64_t gain = merit({0, change.shortage, change.migrations}); gain > 0)
+    if (const std::int64_t gain = merit({{}, change.shortage, change.migrations}); gain > 0)
       candidates.emplace_back(-gain, leaves.size() - 1);
   }
   std::vector<const Group*> homeless;
@@ -209,11 +203,12 @@ bool Packer::move_best(const Relief& relief) {
   std::size_t tried = 0;
   best_first(candidates, [&](std::size_t at) {
     const auto to = best_target(groups[at], relief.doubtful_too);
-    if (!to && homeless.size() < kTargetsTried) homeless.push_back(&groups[at]);
-    const bool helps = to && to->cost.shortage * 4 <= -leaves[at].shortage * 3;
+    if (!to && homeless.size() < tuning::kTargetsTried) homeless.push_back(&groups[at]);
+    const bool helps =
+        to && to->cost.shortage * 100 <= -leaves[at].shortage * tuning::kMaxMovedShortagePct;
     if (helps && merit(leaves[at] + to->cost) > std::get<0>(best))
       best = {merit(leaves[at] + to->cost), &groups[at], to->host};
-    return !to || ++tried < kGroupsTried;
+    return !to || ++tried < tuning::kGroupsTried;
   });
   if (const auto& [gain, group, to] = best; group) {
     move(*group, *to, relief.motive, relief.why);
@@ -230,29 +225,29 @@ bool Packer::move_best(const Relief& relief) {
 }
 
 void Packer::shed(const Relief& relief) {
-  while (model_.of(relief.host).shortage > 0 && move_best(relief)) {
+  while (model_.of(relief.host).shortage > Milliwatts{} && move_best(relief)) {
   }
 }
 
-// The shortage that a host would end lasts until this host is ready.
+// Tries one empty host of each kind, and uses the cheapest. A slow host gains less, because the
+// VMs still lack CPU while it wakes.
 bool Packer::shed_to_spare(const Relief& relief) {
   const Mark before = mark();
-  if (model_.of(relief.host).shortage == 0) return false;
-  std::pair<std::int64_t, HostView*> best{};
+  if (model_.of(relief.host).shortage == Milliwatts{}) return false;
+  std::pair<Millijoules, HostView*> best{};
   std::size_t tried = 0;
   for (HostView* spare : spare_kinds()) {
-    if (CostModel::to_keep_on(*spare) > model_.of(relief.host).milliwatts()) continue;
+    if (CostModel::to_keep_on(*spare) > model_.of(relief.host).rate()) continue;
     open(*spare);
     shed(relief);
     const Cost change = since(before);
     const bool is_used = spare->vms > 0;
     undo(before);
-    const std::int64_t delay_s =
-        std::min(spare->host->actor.ready_in(), relief.horizon / 2) / Duration{1'000};
-    const std::int64_t total = change.over(relief.horizon) - change.shortage * delay_s;
+    const Duration delay = std::min(spare->host->actor.ready_in(), relief.horizon / 2);
+    const Millijoules total = change.over(relief.horizon) - change.shortage * delay;
     const bool is_worse = best.second && !spare->host->actor.record().is_reliable();
     if (is_used && total < best.first && !is_worse) best = {total, spare};
-    if (is_used && ++tried == kKindsTried) break;
+    if (is_used && ++tried == tuning::kKindsTried) break;
   }
   if (!best.second) return false;
   open(*best.second);
@@ -280,17 +275,17 @@ std::vector<HostView*> Packer::spare_kinds() const {
   const bool rotate = cluster_.settings().power.rotate;
   const bool has_rules = !cluster_.pool().rules.all().empty();
   using Kind =
-      std::tuple<int, bool, bool, std::int64_t, std::int64_t, Mcores, Kib, const HostView*>;
+      std::tuple<ReadyRank, bool, bool, Milliwatts, Milliwatts, Mcores, Kib, const HostView*>;
   std::map<Kind, HostView*> kinds;
   auto last = kinds.end();  // neighbours in conf.yaml are usually of one kind
   std::vector<HostView*> opened;
   std::ranges::remove_copy_if(targets_, std::back_inserter(opened), &HostView::is_in_use);
   for (HostView& host : cluster_.hosts()) {
-    if (!host.wait || host.is_in_use() || std::ranges::count(opened, &host) > 0) continue;
+    if (!host.usable || host.is_in_use() || std::ranges::count(opened, &host) > 0) continue;
     const HostActor& actor = host.host->actor;
     const bool differs = has_rules || !actor.rejections().all().empty() || is_last_resort();
     const Kind kind{
-        *host.wait,      host.refused_sleep,       actor.profile().next_cycle_at.has_value(),
+        host.rank,       host.refused_sleep,       actor.profile().next_cycle_at.has_value(),
         host.watts.idle, host.watts.full,          host.capacity,
         host.max.memory, differs ? &host : nullptr};
     if (last == kinds.end() || last->first != kind) last = kinds.try_emplace(kind, &host).first;
@@ -317,7 +312,8 @@ std::optional<Cost> Packer::drain(HostView& host, std::optional<Duration> horizo
     return std::max(group.cpu.usual.count * 1'000 / std::max<std::int64_t>(host.max.cpu.count, 1),
                     group.memory.count * 1'000 / std::max<std::int64_t>(host.max.memory.count, 1));
   });
-  std::int64_t vms = 0, migrations_left = 0;
+  std::int64_t vms = 0;
+  Millijoules migrations_left;
   for (const Group& group : groups) {
     vms += std::ssize(group.vms);
     migrations_left += group.migrations;
@@ -330,14 +326,14 @@ std::optional<Cost> Packer::drain(HostView& host, std::optional<Duration> horizo
   cost_.power -= CostModel::to_keep_on(host);
   for (const Group& group : groups) {
     const Cost at_best = since(before) - model_.of(host) + Cost{.migrations = migrations_left};
-    if (horizon && at_best.over(*horizon) >= 0) break;
+    if (horizon && !at_best.pays_within(*horizon)) break;
     migrations_left -= group.migrations;
     if (const auto to = best_target(group, true))
       move(group, *to->host, Motive::drain, why);
     else if (!move_with_room(group, Motive::drain, why))
       break;
   }
-  if (host.vms == 0 && (!horizon || since(before).over(*horizon) < 0)) return since(before);
+  if (host.vms == 0 && (!horizon || since(before).pays_within(*horizon))) return since(before);
   undo(before);
   return std::nullopt;
 }

@@ -52,7 +52,7 @@ class Packer {
     VmViews vms;
     CpuDemand cpu{};
     Kib memory{};
-    std::int64_t migrations = 0;  ///< mJ; 0 for VMs that this plan moves anyway
+    Millijoules migrations{};  ///< 0 for VMs that this plan moves anyway
     HostView& host() const { return *vms.front()->host; }
   };
   struct Target {

@@ -93,7 +93,7 @@ class Planner {
     const VmActor& actor = pool_.vms.at(vm).actor;
     for (const Host* host : pool_.in_order()) {
       if (is_warehouse(*host) || host->admission.is_taken(host->terms.admission) ||
-          !wait_for(*host))
+          !takes_vms(*host))
         continue;
       if (best && merit(*best, actor) <= merit(*host, actor)) continue;
       if (!taken_.contains(host->name()) && !why_not({pool_, *host, vm})) best = host;
@@ -104,10 +104,9 @@ class Planner {
   // Lower is better: awake hosts first, then those that are ready sooner, then the order of
   // conf.yaml. Hosts that the VM failed to reach come last. Just before them come hosts that refuse
   // to sleep: they are always awake, and would collect VMs.
-  std::array<std::int64_t, 4> merit(const Host& host, const VmActor& vm) const {
+  std::tuple<bool, bool, ReadyRank, std::int64_t> merit(const Host& host, const VmActor& vm) const {
     const bool awake = host.actor.state() == HostState::awake;
-    return {vm.failed_to_reach(host.name()) ? 1 : 0, host.actor.power().refused_sleep() ? 1 : 0,
-            *wait_for(host),
+    return {vm.failed_to_reach(host.name()), host.actor.power().refused_sleep(), ready_rank(host),
             !awake && pool_.settings.power.rotate ? host.actor.record().sleeps() : 0};
   }
 
@@ -126,7 +125,7 @@ class Planner {
     const Host* best = nullptr;
     Reason why{.code = ReasonCode::nowhere_to_go, .values = {kReturnRetry.count()}};
     for (const Host* host : pool_.in_order()) {
-      if (!is_warehouse(*host) || !wait_for(*host) || (best && cost(*best) <= cost(*host)))
+      if (!is_warehouse(*host) || !takes_vms(*host) || (best && cost(*best) <= cost(*host)))
         continue;
       if (auto no = why_not({pool_, *host, id})) {
         if (no->code == ReasonCode::end_in_doubt || no->code == ReasonCode::target_cannot_take ||
@@ -149,11 +148,11 @@ class Planner {
            warehouse.load.recent() + pool_.need_of(vm).cpu <= warehouse.terms.admission.max.cpu;
   }
 
-  std::pair<int, bool> cost(const Host& host) const {
+  std::pair<ReadyRank, bool> cost(const Host& host) const {
     const auto asked = asked_.find(host.name());
     const std::int64_t out =
         host.admission.tickets_out() + (asked == asked_.end() ? 0 : asked->second);
-    return {*wait_for(host), out >= host.terms.admission.tickets};
+    return {ready_rank(host), out >= host.terms.admission.tickets};
   }
 
   Instant now_;

@@ -27,7 +27,7 @@ Duration longest_wake(const Pool& pool) {
 std::int64_t for_failover(Instant now, const Pool& pool) {
   if (pool.settings.power.failover_hosts == 0) return 0;
   const auto in_use = [](const Host* host) {
-    return Pool::needed_by(*host) > 0 && wait_for(*host);
+    return Pool::needed_by(*host) > 0 && takes_vms(*host);
   };
   return ClusterView{now, pool}.hosts_needed() - std::ranges::count_if(pool.in_order(), in_use);
 }
@@ -64,14 +64,13 @@ std::int64_t Reserve::wanted(Instant now, Duration wake_takes,
 // Prefers awake hosts, so that we never wake one host while another falls asleep.
 std::vector<const Host*> spare_hosts(const Pool& pool) {
   const bool rotate = pool.settings.power.rotate;
-  using Rank = std::tuple<int, int, std::int64_t, std::int64_t, std::size_t>;
+  using Rank = std::tuple<ReadyRank, int, std::int64_t, std::int64_t, std::size_t>;
   std::vector<std::pair<Rank, const Host*>> ranked;
   ranked.reserve(pool.in_order().size());
   for (const Host* host : pool.in_order())
-    if (const auto place = wait_for(*host); place && Pool::needed_by(*host) == 0 &&
-                                            host->terms.spare &&
-                                            !host->actor.rejections().why_not_ready())
-      ranked.emplace_back(Rank{*place, cost_of_keeping(host->actor), host->watts().idle,
+    if (takes_vms(*host) && Pool::needed_by(*host) == 0 && host->terms.spare &&
+        !host->actor.rejections().why_not_ready())
+      ranked.emplace_back(Rank{ready_rank(*host), cost_of_keeping(host->actor), host->watts().idle,
                                rotate ? -host->actor.record().sleeps() : 0, *host->position},
                           host);
   std::ranges::sort(ranked);  // no ties: the position in conf.yaml is unique

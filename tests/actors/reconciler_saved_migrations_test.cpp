@@ -50,7 +50,7 @@ TEST_CASE("reconciler: killed, then its target crashed, as its boot shows: start
   life.run(80s);
   CHECK(life.starts == 1);
   CHECK(life.seen().vms.at(kVm).actor.host() == kSource);
-  CHECK_FALSE(wait_for(life.seen().hosts.at(kTarget)));  // it gets no other VM for a while
+  CHECK_FALSE(takes_vms(life.seen().hosts.at(kTarget)));  // it gets no other VM for a while
   life.turn({input::MaintenanceAsked{kTarget, false}});
   CHECK_FALSE(life.seen().hosts.at(kTarget).actor.quarantined_until());
   life.check_replays();

@@ -30,7 +30,7 @@ class Facts {
     if (!question.host || !pool_.hosts.contains(*question.host)) return;
     const actors::Host& host = pool_.hosts.at(*question.host);
     if (host.actor.in_maintenance()) leaving_ = question.host;
-    if (auto* view = dead_ ? cluster_.find(host) : nullptr) view->wait.reset();
+    if (auto* view = dead_ ? cluster_.find(host) : nullptr) view->usable = false;
   }
 
   void judge(Case& one) {
@@ -135,7 +135,7 @@ class Facts {
   std::optional<HostId> room_for(const Case& one) {
     if (question_.rooms.contains(one.vm)) return question_.rooms.at(one.vm);
     const actors::HostView* last = view_of(one.picture.kept_from);
-    if (last && last->wait) return one.picture.kept_from;
+    if (last && last->usable) return one.picture.kept_from;
     const auto needs = needs_of(one);
     if (!needs) return std::nullopt;
     const auto is_off = [](const Seen& copy) { return is_gone(copy.state); };
@@ -149,7 +149,7 @@ class Facts {
   // A definition needs no free memory, and is not worth a wake.
   const actors::HostView* awake_host_for(const actors::ports::VmRequirements& vm) {
     for (const actors::HostView& view : cluster_.hosts())
-      if (view.awake && view.wait && pool_.min_memory(vm.memory) <= view.max.memory &&
+      if (view.awake && view.usable && pool_.min_memory(vm.memory) <= view.max.memory &&
           !actors::why_not({pool_, *view.host, vm.vm, {}, actors::Asker::planner, nullptr, &vm}))
         return &view;
     return nullptr;

@@ -48,7 +48,7 @@ reactor::Result<Question> question_about(const Tools& tools, const std::string& 
                                          const Options& options) {
   const actors::Pool& pool = tools.pool();
   const auto no = [](std::string why) { return Error{Errc::refused, std::move(why)}; };
-  if (options.on && (!pool.hosts.contains(*options.on) || !wait_for(pool.hosts.at(*options.on))))
+  if (options.on && (!pool.hosts.contains(*options.on) || !takes_vms(pool.hosts.at(*options.on))))
     return no(actors::as_name(options.on->text) + " is not in the pool, or cannot take VMs now");
   if (pool.hosts.contains(HostId{name})) {
     if (!options.keep && !options.on && !options.give_up)

@@ -12,11 +12,11 @@ VmViews busiest_first(VmViews vms) {
 }
 
 // Among empty hosts, prefers one that is large enough, then the one that is ready first.
-std::tuple<bool, double, std::int64_t> rank_of(const HostView& host, const VmView& vm,
-                                               const Rank& rank) {
-  if (host.is_in_use()) return {false, rank(host), 0};
-  constexpr double kTooSmall = 1'000;
-  return {true, *host.wait + (vm.cpu.now > host.capacity ? kTooSmall : 0), -host.capacity.count};
+std::tuple<bool, double, actors::ReadyRank, std::int64_t> rank_of(const HostView& host,
+                                                                  const VmView& vm,
+                                                                  const Rank& rank) {
+  if (host.is_in_use()) return {false, rank(host), {}, 0};
+  return {true, vm.cpu.now > host.capacity ? 1 : 0, host.rank, -host.capacity.count};
 }
 
 bool move_to_fullest(ClusterView& cluster, VmView& vm, const HostViews& hosts,
@@ -93,7 +93,7 @@ VmViews worth_moving(ClusterView& cluster, const HostView& host) {
 }
 
 bool is_allowed(const ClusterView& cluster, const VmView& vm, const HostView& to) {
-  return &to != vm.host && to.wait && !cluster.why_not(vm, to, actors::Partners::stay);
+  return &to != vm.host && to.usable && !cluster.why_not(vm, to, actors::Partners::stay);
 }
 
 bool is_sending(const HostView& host) {
@@ -110,7 +110,7 @@ HostView* target_for(ClusterView& cluster, const VmView& vm, const Limits& limit
                      const Rank& rank) {
   HostView* best = nullptr;
   for (HostView& host : cluster.hosts())
-    if (host.wait && (!best || rank_of(host, vm, rank) < rank_of(*best, vm, rank)) &&
+    if (host.usable && (!best || rank_of(host, vm, rank) < rank_of(*best, vm, rank)) &&
         can_take(cluster, vm, host, limits))
       best = &host;
   return best;

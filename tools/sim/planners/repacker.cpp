@@ -19,10 +19,9 @@ void add_busiest(VmViews from, std::size_t max, VmViews& to) {
 void add_empty(ClusterView& cluster, std::size_t max, HostViews& to) {
   HostViews empty;
   for (HostView& host : cluster.hosts())
-    if (host.wait && !host.is_in_use() && !is_sending(host)) empty.push_back(&host);
-  std::ranges::stable_sort(empty, {}, [](const HostView* host) {
-    return std::pair{*host->wait, -host->capacity.count};
-  });
+    if (host.usable && !host.is_in_use() && !is_sending(host)) empty.push_back(&host);
+  std::ranges::stable_sort(
+      empty, {}, [](const HostView* host) { return std::pair{host->rank, -host->capacity.count}; });
   empty.resize(std::min(empty.size(), max));
   to.insert(to.end(), empty.begin(), empty.end());
 }

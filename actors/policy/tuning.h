@@ -1,0 +1,111 @@
+// The numbers by which `pack` decides. Each comment names the situation that needs the number.
+// After a change, `tools/test sim` checks the goals of all scenarios. Source: planner.md.
+#pragma once
+
+#include "actors/base/units.h"
+#include "reactor/time.h"
+
+namespace actors::tuning {
+
+using namespace std::chrono_literals;
+using reactor::Duration;
+
+// ---- Overloads.
+
+/// A move that ends a shortage must pay within this time. A large VM stays during a short peak.
+inline constexpr Duration kPeakHorizon = 5min;
+/// The same for peaks that repeat, such as those of cron jobs.
+inline constexpr Duration kRepeatedPeakHorizon = 1h;
+/// The same for an overload that nothing cheaper has ended. Almost any move pays then.
+inline constexpr Duration kLastResortHorizon = 12h;
+/// A VM that is alone on its host moves only if it lacks this share of the host's CPU.
+inline constexpr std::int64_t kLoneVmLackPct = 5;
+/// An overload counts until the load has fallen by this part of the distance from the overload
+/// limit to the admission limit. Otherwise it would return at once.
+inline constexpr std::int64_t kHysteresisDivisor = 3;
+/// A move is useless if the VM takes more of the shortage along. Its gain may be noise.
+inline constexpr std::int64_t kMaxMovedShortagePct = 75;
+/// VMs that come in exchange for a busy VM may need this share of its CPU.
+inline constexpr std::int64_t kMaxExchangeCpuPct = 50;
+/// A VM that lacks CPU prefers a host that takes it at once, unless that costs so much more.
+inline constexpr Milliwatts kDelayPenalty{20'000};
+/// The pause between two searches for one overloaded host.
+inline constexpr Duration kReliefInterval = 3s;
+
+// ---- Forecasts.
+
+/// Nobody knows how much CPU the VMs of a saturated host want. If hosts boot slowly, nemuri wakes
+/// this multiple of the estimated lack, because a second round of boots costs minutes.
+inline constexpr std::int64_t kUnknownLackFactor = 3;
+/// How much a shortage by chance counts if hosts wake within seconds. Most of it never happens.
+inline constexpr std::int64_t kFastWakeRiskPct = 40;
+/// How much of a single peak is expected to return.
+inline constexpr std::int64_t kSinglePeakPct = 25;
+/// Peaks have stopped if their pause exceeds this share of the longest earlier pause, plus slots.
+inline constexpr std::int64_t kPeaksStoppedPct = 150;
+inline constexpr std::int64_t kPeaksStoppedSlots = 2;
+/// A peak in the first slots of a new history does not count, because the VMs boot then.
+inline constexpr std::int64_t kBootSlots = 60;
+/// VMs leave before a peak only if its price exceeds this share of the host's idle power.
+inline constexpr std::int64_t kRebalanceAboveIdlePct = 50;
+/// Load can grow by this share of a host's CPU without a reserve. It fits above the admission
+/// limit.
+inline constexpr std::int64_t kFreeGrowthPct = 10;
+/// The largest reserve for growing load, so that one false host cannot keep all others awake.
+inline constexpr std::int64_t kMaxGrowthHosts = 2;
+/// A host wakes when the free CPU falls below this share of that reserve, so that it does not flap.
+inline constexpr std::int64_t kGrowthWakePct = 50;
+/// The hosts' first samples after a start are no growth.
+inline constexpr Duration kGrowthWarmUp = 1min;
+
+// ---- Migrations and drains.
+
+/// Each migration costs a host's idle power for this time. It stands for the risk.
+inline constexpr Duration kMigrationPenalty = 150s;
+/// The share of its speed that a VM loses while it migrates.
+inline constexpr std::int64_t kMigrationSlowdownPct = 10;
+/// A drain must pay within this time, plus the time since the host's last arrival, up to a limit.
+inline constexpr Duration kDrainHorizon = 1h;
+inline constexpr Duration kMaxHorizonBonus = 12h;
+/// A sleep and the next wake take this multiple of the wake's time.
+inline constexpr std::int64_t kPowerCycleFactor = 2;
+/// A host replaces others if it uses less than this share of their power.
+inline constexpr std::int64_t kEfficientHostPct = 90;
+/// The drain of a full host ranks lower by this share, because its VMs may not fit elsewhere.
+inline constexpr std::int64_t kFullHostDiscountPct = 50;
+/// A host that waits for a hold takes no VMs from a drain if it has so many VMs fewer. Otherwise
+/// these VMs would soon move again.
+inline constexpr std::int64_t kSmallerByVms = 2;
+/// Costs within this step count as equal. Then the fullest host wins, so that others can be
+/// emptied.
+inline constexpr Milliwatts kCostStep{1'000};
+
+// ---- Reviews of the whole pool. After a start, their interval grows with the controller's age.
+
+inline constexpr Duration kMinReviewInterval = 2s;
+inline constexpr Duration kMaxReviewInterval = 30s;
+inline constexpr std::int64_t kReviewIntervalOfAgePct = 25;
+/// The next review waits until the moves of a drain show in the load.
+inline constexpr Duration kSettleTimePerMove = 6s;
+inline constexpr Duration kMaxSettleTime = 2min;
+/// When a host with migrations is looked at again.
+inline constexpr Duration kBusyHostInterval = 10s;
+
+// ---- The effort of a search. Larger numbers cost CPU in large pools; see `tools/bench plan`.
+
+/// How many of the most promising candidates get an exact cost.
+inline constexpr std::size_t kTargetsTried = 3;
+inline constexpr std::size_t kGroupsTried = 6;
+inline constexpr std::size_t kKindsTried = 4;
+/// The best of so many hosts with room is good enough. Kubernetes does the same.
+inline constexpr std::size_t kTargetsRated = 100;
+/// Drains that may fail: of the most promising hosts, and again of the others in turn.
+inline constexpr std::size_t kDrainsTried = 3;
+/// One review empties this many hosts, or this share of them if that is more.
+inline constexpr std::size_t kMaxDrains = 16;
+inline constexpr std::size_t kMaxDrainsPct = 10;
+/// A drain is not tried unless the other hosts have room for these shares of the host's load.
+inline constexpr std::int64_t kMinRoomCpuPct = 50;
+inline constexpr std::int64_t kMinRoomMemoryPct = 90;
+
+}  // namespace actors::tuning
