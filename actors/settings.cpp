@@ -36,10 +36,10 @@ bool never_sleeps(const HostConfig& config, const PowerSettings& settings) {
 
 ports::MigrationMode usual_mode(const Settings& settings,
                                 const std::optional<ports::HostInfo>& source) {
-  if (!settings.cloud) return settings.migration.mode;
-  const bool forbidden = source && source->facts && source->facts->cloud_postcopy == false;
-  return settings.cloud->postcopy && !forbidden ? settings.migration.mode
-                                                : ports::MigrationMode::precopy;
+  if (!settings.manager) return settings.migration.mode;
+  const bool forbidden = source && source->facts && source->facts->manager_postcopy == false;
+  return settings.manager->postcopy && !forbidden ? settings.migration.mode
+                                                  : ports::MigrationMode::precopy;
 }
 
 std::string libvirt_uri(const Settings& settings, const HostConfig& config,

@@ -181,9 +181,9 @@ struct GuardSettings {
   }
 };
 
-/// For a pool whose VMs belong to a cloud (ports/cloud.h).
-struct CloudSettings {
-  bool postcopy = false;  ///< the operator says that the cloud permits it
+/// For a pool whose VMs belong to another manager, which also migrates them.
+struct ManagerSettings {
+  bool postcopy = false;  ///< the operator says that the manager permits it
   static void fields(auto& archive, auto& self) { archive("postcopy", self.postcopy); }
 };
 
@@ -241,7 +241,7 @@ struct Settings {
   std::vector<std::string> managed;   ///< VMs by name, label or UUID; empty: all
   std::vector<std::string> excluded;  ///< VMs that nemuri leaves alone, named as in `managed`
   std::vector<VmRule> rules;
-  std::optional<CloudSettings> cloud;  ///< none: libvirt migrates the VMs
+  std::optional<ManagerSettings> manager;  ///< none: libvirt migrates the VMs
   static void fields(auto& archive, auto& self) {
     archive("pool", self.pool)("policy", self.policy)("window_ms", self.window);
     archive("pack_overload_now_pct", self.pack_overload_now_pct);
@@ -262,11 +262,11 @@ struct Settings {
     archive("migration", self.migration)("power", self.power)("guard", self.guard);
     archive("flapping", self.flapping)("alerts", self.alerts);
     archive("hosts", self.hosts)("managed", self.managed);
-    archive("excluded", self.excluded)("rules", self.rules)("cloud", self.cloud);
+    archive("excluded", self.excluded)("rules", self.rules)("manager", self.manager);
   }
 };
 
-/// `migration.mode`, or precopy if a cloud does not permit postcopy from this host.
+/// `migration.mode`, or precopy if the VMs' manager does not permit postcopy from this host.
 ports::MigrationMode usual_mode(const Settings& settings,
                                 const std::optional<ports::HostInfo>& source);
 

@@ -81,6 +81,8 @@ rm -f "$cited"
 forbid actors '(system|steady|high_resolution)_clock|time\(nullptr\)|gettimeofday' 'be handed an Instant'
 forbid actors 'std::rand|random_device|_distribution|std::this_thread|std::thread' 'not deterministic'
 forbid actors '[Oo]pen[Ss]tack|[Nn]ova|Keystone' 'actors know a cloud only through its port'
+forbid actors '[Cc]loud' 'decide by Host::limits; only the files that plug the cloud in may name it' \
+  '^actors/([a-z]+/cloud|ports/migrator|messages/|controller/|reconciler/(reconciler|state)|pool/pool.h|policy/filters)|#include'
 forbid actors 'unordered_(map|set)' 'its order differs from run to run: use map or a sorted vector'
 forbid actors '(^|[^_[:alnum:]])(float|double)([^_[:alnum:]]|$)' 'integers only: mcores, KiB, ms' \
   ':[0-9]+: *//'

@@ -4,7 +4,6 @@
 #include "actors/api/protocol.h"
 #include "actors/host/host_actor.h"
 #include "actors/messages/change.h"
-#include "actors/ports/cloud.h"
 #include "actors/vm/vm_actor.h"
 
 namespace actors::api {
@@ -73,15 +72,6 @@ struct HostAdmission {
   }
 };
 
-/// A host as the cloud sees it.
-struct HostInCloud {
-  ports::Scheduling scheduling{};
-  std::string duty{};  ///< why the host is needed without VMs; empty: it is not
-  static void fields(auto& archive, auto& self) {
-    archive("scheduling", self.scheduling)("duty", self.duty);
-  }
-};
-
 /// Every VM waits a little for a core, even on an idle host.
 inline constexpr Mcores kNotableCpuWait{50};
 
@@ -113,7 +103,7 @@ struct HostStatus : Usage {
   Connection::State libvirt{};
   HostPower power{};
   std::optional<Wait> waits{};
-  std::optional<HostInCloud> cloud{};
+  bool schedulable = true;  ///< false: the manager of the VMs puts none there now
   HostAdmission admission{};
   static void fields(auto& archive, auto& self) {
     Usage::fields(archive, self);
@@ -122,7 +112,7 @@ struct HostStatus : Usage {
     archive("allocated_kib", self.allocated)("memory_used_kib", self.memory_used);
     archive("memory_limit_kib", self.memory_limit)("vms", self.vms)("needed_by", self.needed_by);
     archive("maintenance", self.maintenance)("uri", self.uri)("libvirt", self.libvirt);
-    archive("power", self.power)("waits", self.waits)("cloud", self.cloud);
+    archive("power", self.power)("waits", self.waits)("schedulable", self.schedulable);
     archive("admission", self.admission);
   }
 };

@@ -49,8 +49,7 @@ void add_what_is_left(const Context& context, const Host& host, std::vector<std:
   const HostState state = host.actor.state();
   for (const VmId& vm : host.use.residents)
     out.push_back(why_still_there(vm_status(context.now, context.reconciler, vm)));
-  if (host.cloud && !host.cloud->last().duty.empty())
-    out.push_back(fmt::format("the cloud needs {}: {}", name, host.cloud->last().duty));
+  if (host.limits.duty) out.push_back(name + " " + to_text(*host.limits.duty));
   if (state != awake && state != asleep && state != switched_off)
     out.push_back(fmt::format("{} is {}", name, name_of(state)));
   else if (Pool::needed_by(host) > 0 && host.use.residents.empty())

@@ -349,19 +349,12 @@ void Controller::carry_out(const effect::ReadPower& effect) {
   ports_.wake.read(effect.host, done);
 }
 
-// The journal gets only the hosts that have changed, because a cloud is read every few seconds.
 void Controller::carry_out(const effect::ReadCloud& /*effect*/) {
   if (!ports_.cloud)
     return put(input::CloudRead{{}, input::Failure{Errc::refused, "it is not simulated"}});
-  const auto done = [this](const Result<std::vector<ports::CloudHost>>& result) {
-    input::CloudRead read{value_of(result).value_or(std::vector<ports::CloudHost>{}),
-                          failure_of(result)};
-    const auto& hosts = reconciler().pool().hosts;
-    std::erase_if(read.changed, [&](const ports::CloudHost& next) {
-      const auto host = hosts.find(next.host);
-      return host == hosts.end() || host->second.cloud->last() == next;
-    });
-    put(std::move(read));
+  const auto done = [this](const Result<ports::CloudReading>& result) {
+    put(result.ok() ? reconciler().cloud().changes_in(result.value())
+                    : input::CloudRead{{}, failure_of(result)});
   };
   std::vector<HostId> names;
   for (const auto& [id, host] : reconciler().pool().hosts)

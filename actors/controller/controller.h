@@ -19,7 +19,7 @@ struct Ports {
   ports::HostWake& wake;
   ports::AgentCommands& commands;
   ports::Store& store;
-  ports::Cloud* cloud = nullptr;  ///< for Settings::cloud
+  ports::Cloud* cloud = nullptr;  ///< for Settings::manager
 
   ports::Migrator& migrator() const {
     if (cloud) return *cloud;

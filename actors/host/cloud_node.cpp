@@ -27,19 +27,32 @@ bool CloudNode::is_stuck() const {
 }
 
 std::optional<Reason> CloudNode::why_closed() const {
-  if (is_stuck()) return Reason{.code = ReasonCode::cloud_closed, .detail = error_};
+  if (is_stuck()) return Reason{.code = ReasonCode::host_unschedulable, .detail = error_};
   if (last_.scheduling == Scheduling::open || last_.scheduling == Scheduling::cordoned)
     return std::nullopt;
   const bool opens = call_ == false || (call_ended_ != reactor::Instant{} &&
                                         read_began_ < call_ended_ + kOpensWithin);
   if (opens && last_.scheduling == Scheduling::down) return std::nullopt;
-  return Reason{.code = ReasonCode::cloud_closed, .detail = last_.why_closed};
+  return Reason{.code = ReasonCode::host_unschedulable, .detail = last_.why_closed};
 }
 
-// A closed host stays awake, because somebody works on it or has to.
-std::optional<Reason> CloudNode::why_never_sleeps() const {
-  if (last_.duty.empty()) return why_closed();
-  return Reason{.code = ReasonCode::cloud_needs, .detail = last_.duty};
+// A cloud would queue a host's second migration, and its VM's owner could do nothing meanwhile.
+HostLimits CloudNode::limits() const {
+  const auto reason = [](ReasonCode code, const std::string& why) {
+    return why.empty() ? std::nullopt : std::optional{Reason{.code = code, .detail = why}};
+  };
+  HostLimits out{.unschedulable = why_closed(),
+                 .cordoned = !is_open() && !why_closed(),
+                 .duty = reason(ReasonCode::cloud_needs, last_.duty),
+                 .allocated = last_.allocated,
+                 .may_get_vms = !may_sleep(),
+                 .keeps_headroom = true,
+                 .max_outgoing = 1};
+  for (const ports::CloudVm& vm : last_.vms)
+    out.foreign_vms.emplace(vm.vm, reason(ReasonCode::cloud_pins, vm.pinned));
+  out.pins_other_vms = reason(ReasonCode::cloud_pins, was_read() ? "it has no such VM on this host"
+                                                                 : "it has not answered yet");
+  return out;
 }
 
 bool CloudNode::may_sleep() const {
@@ -53,7 +66,7 @@ void CloudNode::read(reactor::Instant began, reactor::Instant now,
   read_began_ = began;
   const bool cordoned = last_.scheduling == Scheduling::cordoned;
   if (!cordoned && !call_) failures_ = 0;
-  const bool empty = is_current() && cordoned && !is_needed();
+  const bool empty = is_current() && cordoned && !last_.allocated && last_.duty.empty();
   empty_since_ = empty ? std::optional{empty_since_.value_or(now)} : std::nullopt;
 }
 

@@ -32,7 +32,7 @@ struct Demand {
   bool reserve = false;        ///< the host stays awake for the next busy VM
   bool may_test = false;       ///< no other host is in a wake test
   std::int64_t watched = 0;    ///< of `vms`: those that nemuri only looks for here
-  bool may_sleep = true;       ///< false: a cloud could still start a VM here
+  bool may_sleep = true;       ///< false: another manager could still start a VM here
 };
 
 /// The connection to a host's libvirt. It is closed while the host sleeps.

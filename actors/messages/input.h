@@ -140,7 +140,7 @@ struct DefinitionDone : CallDone {
 
 struct MigrateDone : CallDone {
   static constexpr auto kKind = "migrate_done"sv;
-  std::optional<VmId> vm{};  ///< only from a cloud, whose call outlasts the migration
+  std::optional<VmId> vm{};  ///< only from another manager, whose call outlasts the migration
   static void fields(auto& archive, auto& self) {
     CallDone::fields(archive, self);
     archive("vm", self.vm);
@@ -331,8 +331,11 @@ struct CloudRead {
   static constexpr auto kKind = "cloud_read"sv;
   std::vector<ports::CloudHost> changed{};  ///< since the last reading
   std::optional<Failure> failure{};
+  Duration time{};                           ///< as in ports::CloudReading
+  std::vector<ports::Creation> creations{};  ///< those that the reconciler does not know
   static void fields(auto& archive, auto& self) {
-    archive("changed", self.changed)("failure", self.failure);
+    archive("changed", self.changed)("failure", self.failure)("time_ms", self.time);
+    archive("creations", self.creations);
   }
 };
 

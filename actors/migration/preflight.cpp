@@ -117,7 +117,7 @@ TieText text_of(BlockerKind kind) {
 
 void blockers(const Move& move, Report& report) {
   for (const ports::Blocker& blocker : move.vm.blockers)
-    if (!move.by_cloud || blocker.kind != BlockerKind::other_manager)
+    if (!move.by_manager || blocker.kind != BlockerKind::other_manager)
       report.add(allows_precopy(blocker.kind) ? precopy : no, text_of(blocker.kind).check,
                  text_of(blocker.kind).fix, "{}", blocker.what);
 }
@@ -130,10 +130,11 @@ ports::ResourceStatus without_useless_taint(const Move& move, ports::ResourceSta
   return status;
 }
 
-// A cloud connects ports and volumes on the target when the migration begins, and checks the rest
-// itself. But nemuri does not let it copy a local disk, which takes far longer than a plan expects.
-bool is_left_to_cloud(const Move& move, const ports::ResourceStatus& status) {
-  return move.by_cloud && !is_firmware(status.resource.kind) && !is_local_file(status.condition);
+// Another manager connects ports and volumes on the target when the migration begins, and checks
+// the rest itself. But nemuri does not let it copy a local disk, which takes far longer than a plan
+// expects.
+bool is_left_to_manager(const Move& move, const ports::ResourceStatus& status) {
+  return move.by_manager && !is_firmware(status.resource.kind) && !is_local_file(status.condition);
 }
 
 // A probe has just read the VM's definition. The host info may be older, and has only the blockers.
@@ -145,7 +146,7 @@ void resources(const Move& move, Report& report) {
                  "its host says: {}", in_quotes(*unmovable));
     for (const ports::ResourceStatus& status : statuses)
       if (auto finding = examine(move, without_useless_taint(move, status));
-          finding && !is_left_to_cloud(move, status))
+          finding && !is_left_to_manager(move, status))
         report.add(*std::move(finding));
   };
   if (const ports::ProbeResult* probe = move.source.probe) {

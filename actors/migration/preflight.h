@@ -81,7 +81,7 @@ struct Move {
   const ports::CpuVerdict* fit = nullptr;  ///< whether the target has this CPU
   ports::MigrationMode mode = ports::MigrationMode::postcopy;
   std::vector<std::string> allowed{};  ///< VmRule::allow of the VM's rules
-  bool by_cloud = false;               ///< a cloud migrates the VM, and prepares the target for it
+  bool by_manager = false;  ///< another manager migrates the VM, and prepares the target for it
 };
 
 /// All findings, the most severe first.

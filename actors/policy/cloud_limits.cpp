@@ -10,6 +10,15 @@ namespace {
 
 using CloudVms = std::vector<const ports::CloudVm*>;
 
+/// Null: there is no cloud, or it does not have the VM on its present host.
+const ports::CloudVm* in_cloud(const Pool& pool, const VmId& vm) {
+  return pool.cloud.empty() ? nullptr : pool.cloud.at(pool.vms.at(vm).actor.host()).find(vm);
+}
+
+const ports::CloudHost& in_cloud(const Pool& pool, const Host& host) {
+  return pool.cloud.at(host.name()).last();
+}
+
 /// The VMs that are on their way to the host, or will be.
 CloudVms coming_to(const Pool& pool, const Host& host, const Planned& planned) {
   std::set<VmId> ids = host.use.coming;
@@ -17,7 +26,7 @@ CloudVms coming_to(const Pool& pool, const Host& host, const Planned& planned) {
     ids.insert(sent->second.begin(), sent->second.end());
   CloudVms out;
   for (const VmId& id : ids)
-    if (const ports::CloudVm* vm = pool.in_cloud(id)) out.push_back(vm);
+    if (const ports::CloudVm* vm = in_cloud(pool, id)) out.push_back(vm);
   return out;
 }
 
@@ -32,8 +41,7 @@ ports::Allocation not_booked(const Pool& pool, const CloudVms& vms) {
 /// The room for new VMs on some hosts of one zone.
 struct ZoneRoom {
   // Goes by the list of VMs, not by `free`. So a migration does not count twice, and wakes no host.
-  ZoneRoom with(const Host& host, const CloudVms& coming = {}) const {
-    const ports::CloudHost& cloud = host.cloud->last();
+  ZoneRoom with(const ports::CloudHost& cloud, const CloudVms& coming = {}) const {
     ports::Allocation room = cloud.capacity;
     for (const ports::CloudVm& vm : cloud.vms)
       room = room - vm.size;
@@ -49,7 +57,7 @@ struct ZoneRoom {
     return wanted.burst - burst + std::max<std::int64_t>(spares - empty_hosts, 0);
   }
 
-  ports::Headroom wanted;
+  Headroom wanted;
   bool fits_largest = false;
   std::int64_t burst = 0, empty_hosts = 0;
 };
@@ -58,10 +66,10 @@ struct ZoneRoom {
 
 std::optional<Reason> cloud_against(const Pool& pool, const VmId& vm, const Host& to,
                                     const Planned& planned) {
-  const ports::CloudVm* known = pool.in_cloud(vm);
-  if (!known || !to.cloud) return std::nullopt;
-  const ports::CloudHost &here = pool.hosts.at(pool.vms.at(vm).actor.host()).cloud->last(),
-                         &there = to.cloud->last();
+  const ports::CloudVm* known = in_cloud(pool, vm);
+  if (!known) return std::nullopt;
+  const ports::CloudHost &here = pool.cloud.at(pool.vms.at(vm).actor.host()).last(),
+                         &there = in_cloud(pool, to);
   if (here.zone != there.zone)
     return Reason{ReasonCode::other_zone, {}, to.name().text, in_quotes(there.zone)};
   CloudVms coming = coming_to(pool, to, planned);
@@ -82,16 +90,16 @@ void add_headroom(const Pool& pool, const std::vector<const Host*>& spares,
                   std::set<const Host*>& awake) {
   std::map<std::string, ZoneRoom> zones;
   const auto zone_of = [&](const Host& host) -> ZoneRoom& {
-    const ports::CloudHost& cloud = host.cloud->last();
-    return zones.try_emplace(cloud.zone, ZoneRoom{cloud.headroom}).first->second;
+    const CloudNode& node = pool.cloud.at(host.name());
+    return zones.try_emplace(node.last().zone, ZoneRoom{node.headroom()}).first->second;
   };
   for (const Host* host : pool.in_order())
     if (takes_vms(*host) && (Pool::needed_by(*host) > 0 || awake.contains(host)))
-      zone_of(*host) = zone_of(*host).with(*host);
+      zone_of(*host) = zone_of(*host).with(in_cloud(pool, *host));
   for (const bool for_largest : {true, false})
     for (const Host* host : spares) {
       ZoneRoom& now = zone_of(*host);
-      const ZoneRoom next = now.with(*host);
+      const ZoneRoom next = now.with(in_cloud(pool, *host));
       const bool helps =
           for_largest ? next.fits_largest != now.fits_largest : next.lacks() < now.lacks();
       if (helps && awake.insert(host).second) now = next;
@@ -99,14 +107,15 @@ void add_headroom(const Pool& pool, const std::vector<const Host*>& spares,
 }
 
 bool leaves_headroom(ClusterView& cluster, const Host& host) {
-  if (!host.cloud) return true;
-  ZoneRoom before{host.cloud->last().headroom}, after = before;
+  if (!host.limits.keeps_headroom) return true;
+  const Pool& pool = cluster.pool();
+  ZoneRoom before{pool.cloud.at(host.name()).headroom()}, after = before;
   for (const HostView& view : cluster.hosts()) {
     const Host& other = *view.host;
-    if (!view.usable || other.cloud->last().zone != host.cloud->last().zone) continue;
-    if (other.reserve || !other.use.residents.empty()) before = before.with(other);
+    if (!view.usable || in_cloud(pool, other).zone != in_cloud(pool, host).zone) continue;
+    if (other.reserve || !other.use.residents.empty()) before = before.with(in_cloud(pool, other));
     if (other.reserve || view.is_in_use())
-      after = after.with(other, coming_to(cluster.pool(), other, cluster.planned()));
+      after = after.with(in_cloud(pool, other), coming_to(pool, other, cluster.planned()));
   }
   return after.lacks() == 0 || before.lacks() > 0;
 }

@@ -41,7 +41,7 @@ const Planned& planned_by(const Placement& it) {
 }
 
 Verdict cloud(const Placement& it) {
-  if (it.new_vm || !it.target.cloud) return {};
+  if (it.new_vm) return {};
   return cloud_against(it.pool, it.vm, it.target, planned_by(it));
 }
 
@@ -73,7 +73,7 @@ constexpr std::array kFilters{usable, room, source, doubt, cloud, rules, capabil
 bool takes_vms(const Host& host) {
   const HostActor& actor = host.actor;
   return !actor.in_maintenance() && !actor.quarantined_until() && is_usable(actor.state()) &&
-         !(host.cloud && host.cloud->why_closed());
+         !host.limits.unschedulable;
 }
 
 ReadyRank ready_rank(const Host& host) {
@@ -101,7 +101,7 @@ std::optional<Reason> why_not_in_detail(const Placement& placement) {
   if (host.actor.in_maintenance()) return is("in maintenance");
   if (const auto until = host.actor.quarantined_until())
     return Reason{.code = ReasonCode::host_quarantined, .clears_at = until};
-  if (auto why = host.cloud ? host.cloud->why_closed() : std::nullopt) return why;
+  if (host.limits.unschedulable) return host.limits.unschedulable;
   return takes_vms(host) ? why_not(placement) : is(name_of(host.actor.state()));
 }
 

@@ -27,12 +27,13 @@ std::optional<Reason> MoveBudget::spent(Instant now, const Pool& pool) {
 
 // A host can keep its migrations from ending, as source or as target. So it gets at most about 3/4
 // of the slots. Two hosts get about half, so that one cannot use up the share of the other.
-// A cloud would queue a host's second migration, and its VM's owner could do nothing meanwhile.
 bool has_free_slot(const Pool& pool, const VmActor& vm) {
   const auto holds_slot = [&](const VmId& id) {
     return pool.vms.at(id).actor.slot() == Slot::held;
   };
-  if (pool.settings.cloud && std::ranges::any_of(pool.hosts.at(vm.host()).use.leaving, holds_slot))
+  const Host& source = pool.hosts.at(vm.host());
+  if (const auto max = source.limits.max_outgoing;
+      max && std::ranges::count_if(source.use.leaving, holds_slot) >= *max)
     return false;
   constexpr std::int64_t kMin = 8;
   const std::int64_t usual = std::max(std::ssize(pool.in_order()) / 2, kMin);

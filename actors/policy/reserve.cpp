@@ -83,12 +83,12 @@ std::set<const Host*> Reserve::choose(Instant now, const Pool& pool) const {
   const PowerSettings& power = pool.settings.power;
   const std::int64_t max = std::max(
       for_failover(now, pool), wanted(now, power.reserve ? Duration{} : longest_wake(pool), power));
-  if (max <= 0 && planned_.empty() && !pool.settings.cloud) return {};
+  if (max <= 0 && planned_.empty() && !pool.settings.manager) return {};
   const std::vector<const Host*> spares = spare_hosts(pool);
   std::set<const Host*> out;
   for (const Host* host : spares)
     if (std::ssize(out) < max || planned_.contains(host->name())) out.insert(host);
-  if (pool.settings.cloud) add_headroom(pool, spares, out);
+  if (pool.settings.manager) add_headroom(pool, spares, out);
   return out;
 }
 

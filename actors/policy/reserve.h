@@ -29,7 +29,7 @@ class Reserve {
   }
 
   bool is_planned() const { return !planned_.empty(); }
-  /// The empty hosts that should stay awake, also for failover, the policy and a cloud's new VMs.
+  /// The empty hosts that should stay awake, also for failover, the policy and new VMs.
   std::set<const Host*> choose(reactor::Instant now, const Pool& pool) const;
 
   static void fields(auto& archive, auto& self) {

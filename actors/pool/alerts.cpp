@@ -190,8 +190,8 @@ void Alerts::take_host(Instant now, const Change& change) {
   if (code == host_not_ready) raise(AlertKind::not_ready, change, now, now);
   if (code == host_ready || code == host_tried_again)
     clear(AlertKind::not_ready, change.id, change.reason);
-  if (code == cloud_closed) raise(AlertKind::unschedulable, change, now, now);
-  if (code == cloud_open) clear(AlertKind::unschedulable, change.id, change.reason);
+  if (code == host_unschedulable) raise(AlertKind::unschedulable, change, now, now);
+  if (code == host_schedulable) clear(AlertKind::unschedulable, change.id, change.reason);
   if (change.from == change.to) return;
   const auto faulty = name_of(HostState::faulty);
   const bool slept = change.to == name_of(HostState::asleep) &&

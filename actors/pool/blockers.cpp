@@ -58,14 +58,12 @@ std::optional<Reason> why_in_doubt(const Pool& pool, const HostId& host) {
 }
 
 std::optional<Reason> why_pinned(const Pool& pool, const VmId& vm) {
-  const ports::CloudVm* known = pool.in_cloud(vm);
-  if (!pool.settings.cloud || (known && known->pinned.empty())) return std::nullopt;
-  const bool was_read = pool.hosts.at(pool.vms.at(vm).actor.host()).cloud->was_read();
-  const std::string why = known      ? known->pinned
-                          : was_read ? "it has no such VM on this host"
-                                     : "it has not answered yet";
-  return Reason{.code = ReasonCode::cloud_pins,
-                .detail = why + " (" + as_name(pool.name_of_vm(vm)) + ")"};
+  if (!pool.settings.manager) return std::nullopt;  // saves two lookups for each placement
+  const HostLimits& limits = pool.hosts.at(pool.vms.at(vm).actor.host()).limits;
+  const auto listed = limits.foreign_vms.find(vm);
+  auto why = listed == limits.foreign_vms.end() ? limits.pins_other_vms : listed->second;
+  if (why) why->detail += " (" + as_name(pool.name_of_vm(vm)) + ")";
+  return why;
 }
 
 // Linux would kill a VM on a host that runs out of memory.
@@ -122,13 +120,10 @@ std::string why_awake(const Pool& pool, PoolState pool_state, const Host& host) 
   if (!host.actor.may_sleep()) return "it is never put to sleep (may_sleep, power.never_sleep)";
   if (host.actor.in_maintenance()) return "it is in maintenance";
   if (const auto doubt = why_in_doubt(pool, host.name())) return to_text(*doubt);
-  if (const auto why = host.cloud ? host.cloud->why_never_sleeps() : std::nullopt)
-    return (why->code == ReasonCode::cloud_needs ? "the cloud needs it: "
-                                                 : "the cloud cannot use it: ") +
-           why->detail;
+  if (const auto& why = host.limits.why_never_sleeps()) return "it " + to_text(*why);
   if (host.use.moves > 0) return "needed by a migration";
-  if (host.cloud && host.cloud->is_needed() && host.use.residents.empty())
-    return "the cloud needs it: its books have an allocation here";
+  if (host.limits.allocated && host.use.residents.empty())
+    return "the manager of the VMs has an allocation here";
   if (const auto vms = Pool::needed_by(host); vms > 0)
     return to_text({.code = ReasonCode::host_needed, .values = {vms}});
   const HostState state = host.actor.state();

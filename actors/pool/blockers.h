@@ -12,7 +12,7 @@ namespace actors {
 /// Returns a reason if the host is source or target of a broken migration (stranded, recovering,
 /// restarting). Then no VM may move from or to this host.
 std::optional<Reason> why_in_doubt(const Pool& pool, const HostId& host);
-/// Returns a reason if the pool has a cloud, and the cloud would not migrate the VM now.
+/// Returns a reason if the limits of the VM's host forbid its migration.
 std::optional<Reason> why_pinned(const Pool& pool, const VmId& vm);
 /// Returns a reason if the VM must not leave its host now: it is pinned, or the host is in doubt,
 /// or lacks the memory that the VM would allocate there during its migration.

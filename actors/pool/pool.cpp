@@ -147,8 +147,9 @@ std::int64_t Pool::needed_by(const Host& host) {
   const std::int64_t vms = std::ssize(host.use.residents) + std::ssize(host.watched()) +
                            std::ssize(host.starts) + autostarts + std::ssize(host.use.coming) +
                            host.use.moves + (host.in_recovery ? 1 : 0);
-  const bool for_cloud = host.cloud && host.cloud->is_needed() && !host.actor.in_maintenance();
-  return std::max<std::int64_t>(vms, for_cloud ? 1 : 0);
+  const bool for_manager =
+      (host.limits.allocated || host.limits.duty) && !host.actor.in_maintenance();
+  return std::max<std::int64_t>(vms, for_manager ? 1 : 0);
 }
 
 std::int64_t Pool::needed_by(const HostId& host) const {
@@ -161,12 +162,6 @@ const Migration* Pool::migration_of(const VmId& vm) const {
   const auto found =
       entry.is_followed() ? migrations.find(entry.operation->migration) : migrations.end();
   return found == migrations.end() ? nullptr : &found->second;
-}
-
-const ports::CloudVm* Pool::in_cloud(const VmId& vm) const {
-  if (!settings.cloud) return nullptr;
-  const auto home = hosts.find(vms.at(vm).actor.host());
-  return home != hosts.end() && home->second.cloud ? home->second.cloud->find(vm) : nullptr;
 }
 
 // With overcommit, a VM counts with 110 % of what it uses, but with at least its maximum divided by
@@ -244,7 +239,7 @@ Load Pool::need_of(const VmId& id) const {
 
 ports::MigrationMode Pool::mode_of(const VmId& id) const {
   const Vm& vm = vms.at(id);
-  const auto home = settings.cloud ? hosts.find(vm.actor.host()) : hosts.end();
+  const auto home = settings.manager ? hosts.find(vm.actor.host()) : hosts.end();
   return rules.mode_of(id, labels_of(vm),
                        home == hosts.end() ? usual_mode(settings, std::nullopt)
                                            : usual_mode(settings, home->second.actor.info()));
@@ -263,7 +258,7 @@ Measured Pool::measure(const Host& host) const {
                .refuses = why_in_doubt(*this, host.name())};
   auto load = out.awake ? host.load.average(settings) : std::optional{Mcores{}};
   if (!load) load = load_by_vms(*this, host);
-  if (host.waits_for_cloud()) out.awake = false;  // so that no ticket expires meanwhile
+  if (host.waits_for_uncordon()) out.awake = false;  // so that no ticket expires meanwhile
   if (load && host.actor.info()) out.used = Load{*load, memory_of(host)};
   for (const VmId& vm : host.admission.newcomers())
     out.newcomers.push_back(newcomer(*this, host, vm));
@@ -330,7 +325,7 @@ std::optional<preflight::Move> Pool::move_to(const Host& target, const VmId& id)
       .fit = requirements.cpu ? target.capabilities.fit(*requirements.cpu) : nullptr,
       .mode = mode_of(id),
       .allowed = rules.allowed_for(id),
-      .by_cloud = settings.cloud.has_value()};
+      .by_manager = settings.manager.has_value()};
 }
 
 bool Pool::index(const VmId& id) {

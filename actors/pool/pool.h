@@ -120,7 +120,6 @@ struct Host {
   std::map<VmId, Start> starts;  ///< VMs that are about to start here
   Autostart autostart;
   Readiness readiness;
-  std::optional<CloudNode> cloud;       ///< set in a pool with a cloud
   std::optional<ports::Watts> metered;  ///< its power, as its meter has shown it
   /// When a VM that fills its memory last failed to leave. Older samples miss its growth.
   std::optional<reactor::Instant> filled_at;
@@ -133,6 +132,7 @@ struct Host {
 
   // The fields below are derived from other data.
   Occupancy use;
+  HostLimits limits;
   const HostCopies* copies = nullptr;
   std::optional<std::size_t> position;  ///< position in conf.yaml; none: it was removed
   Presence presence = Presence::excused;
@@ -140,13 +140,9 @@ struct Host {
   const HostId& name() const { return actor.config().name; }
   const ports::Watts& watts() const { return metered ? *metered : actor.config().watts; }
   const std::set<VmId>& watched() const { return copies->watched; }
-  bool sleeps_if_empty() const {
-    return actor.sleeps_if_empty() && !(cloud && cloud->why_never_sleeps());
-  }
+  bool sleeps_if_empty() const { return actor.sleeps_if_empty() && !limits.why_never_sleeps(); }
   /// True if the host will take VMs as soon as its cordon has ended.
-  bool waits_for_cloud() const {
-    return cloud && !cloud->is_open() && !cloud->why_closed() && !actor.in_maintenance();
-  }
+  bool waits_for_uncordon() const { return limits.cordoned && !actor.in_maintenance(); }
 
   static void fields(auto& archive, auto& self) {
     archive("actor", self.actor)("load", self.load)("capabilities", self.capabilities);
@@ -154,7 +150,7 @@ struct Host {
     archive("filled_at", self.filled_at)("reserve", self.reserve)("said", self.said);
     archive("poll_at", self.poll_at)("searches", self.searches)("new_cpus", self.new_cpus);
     archive("queue", self.queue)("autostart", self.autostart)("readiness", self.readiness);
-    archive("metered", self.metered)("in_recovery", self.in_recovery)("cloud", self.cloud);
+    archive("metered", self.metered)("in_recovery", self.in_recovery);
   }
 };
 
@@ -261,7 +257,8 @@ struct Pool {
   std::map<CpuId, ports::GuestCpu> cpus;        ///< CPU models of the VMs
   std::map<MigrationId, Migration> migrations;  ///< not ended yet; change with add() and end()
   std::map<VmId, PendingRestore> restores;
-  std::set<VmId> in_recovery;  ///< `nemuri recover` works on them, so nemuri only watches
+  std::set<VmId> in_recovery;         ///< `nemuri recover` works on them, so nemuri only watches
+  std::map<HostId, CloudNode> cloud;  ///< only for the files cloud_*; all others use Host::limits
   Inventory inventory;
   RuleGroups rules;  ///< see use() and regroup()
   History history;
@@ -270,7 +267,7 @@ struct Pool {
 
   static void fields(auto& archive, auto& self) {
     archive("settings", self.settings)("hosts", self.hosts.tree())("vms", self.vms.tree());
-    archive("cpus", self.cpus)("migrations", self.migrations);
+    archive("cpus", self.cpus)("migrations", self.migrations)("cloud", self.cloud);
     archive("restores", self.restores)("rules", self.rules)("in_recovery", self.in_recovery);
     archive("history", self.history)("speed", self.speed)("deferred", self.deferred);
     Inventory::fields(archive, self.inventory);
@@ -295,13 +292,11 @@ struct Pool {
   }
   /// VMs that ask for another host now.
   std::set<VmId> pending(reactor::Instant now) const;
-  /// Above 0 if a VM runs there, is coming, will start there, or still has memory there; or if a
-  /// cloud needs the host.
+  /// Above 0 if a VM runs there, is coming, will start there, or still has memory there; or if its
+  /// `limits` say so.
   static std::int64_t needed_by(const Host& host);
   std::int64_t needed_by(const HostId& host) const;
   const Migration* migration_of(const VmId& vm) const;
-  /// Null: there is no cloud, or it does not have the VM on its present host.
-  const ports::CloudVm* in_cloud(const VmId& vm) const;
 
   /// Memory that the VM needs: its maximum, or with pack.memory_overcommit what it
   /// uses.

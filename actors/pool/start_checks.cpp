@@ -121,11 +121,9 @@ std::string why_not_without_memory(const Pool& pool, const Host& starts, const V
   return {};
 }
 
-constexpr const char* kLeftToCloud = "the VM belongs to the cloud; use the cloud's own commands";
-
 std::string why_hosts_forbid_start(const Pool& pool, const Host& host, const VmId& vm,
                                    const std::optional<HostId>& other) {
-  if (host.cloud && host.cloud->find(vm)) return kLeftToCloud;
+  if (host.limits.foreign_vms.contains(vm)) return to_text({ReasonCode::foreign_vm});
   if (host.actor.in_maintenance())
     return "its host is in maintenance; `nemuri maintenance --end " + host.name().text +
            "` ends that";
@@ -230,7 +228,8 @@ bool is_asked(const Pool& pool, const HostId& id, const VmId& vm) {
 }
 
 std::string why_not_stop(const Pool& pool, const VmId& vm) {
-  if (pool.in_cloud(vm)) return kLeftToCloud;
+  if (pool.hosts.at(pool.vms.at(vm).actor.host()).limits.foreign_vms.contains(vm))
+    return to_text({ReasonCode::foreign_vm});
   const HostId& here = pool.vms.at(vm).actor.host();
   if (const auto other = duplicate_on(pool.inventory.at(vm)))
     return "it runs on " + here.text + " and on " + other->text +

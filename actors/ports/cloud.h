@@ -42,16 +42,16 @@ struct Allocation {
   }
 };
 
-/// The room that a zone needs for new VMs. A cloud does not wait for a wake: a new VM fails if no
-/// awake host has room for it.
-struct Headroom {
-  Allocation largest{};     ///< the largest VM that users can start
-  std::int64_t burst = 0;   ///< how many VMs they may start before a host can boot
-  Allocation each{};        ///< the mean size of these
-  std::int64_t spares = 0;  ///< empty hosts, for the next try of VMs that have just found no host
-  friend bool operator==(const Headroom&, const Headroom&) = default;
+/// A user of the cloud has asked for a new VM.
+struct Creation {
+  VmId vm{};
+  reactor::Duration at{};  ///< by the cloud's clock, since 1970
+  Allocation size{};
+  std::optional<HostId> host{};  ///< none: it is on no host; empty: on one outside the pool
+  bool failed = false;
   static void fields(auto& archive, auto& self) {
-    archive("largest", self.largest)("burst", self.burst)("each", self.each)("spares", self.spares);
+    archive("vm", self.vm)("at_ms", self.at)("size", self.size)("host", self.host);
+    archive("failed", self.failed);
   }
 };
 
@@ -88,21 +88,27 @@ struct CloudHost {
   bool allocated = false;  ///< the books have something on it, perhaps a VM that does not run yet
   Allocation capacity{};
   Allocation free{};           ///< a migrating VM takes room on both its hosts
-  Headroom headroom{};         ///< of its zone
+  Allocation largest_vm{};     ///< that users can start there
   std::vector<CloudVm> vms{};  ///< sorted; also those that do not run
   friend bool operator==(const CloudHost&, const CloudHost&) = default;
   static void fields(auto& archive, auto& self) {
     archive("host", self.host)("scheduling", self.scheduling)("why_closed", self.why_closed);
     archive("duty", self.duty)("zone", self.zone)("allocated", self.allocated)("free", self.free);
-    archive("capacity", self.capacity)("headroom", self.headroom)("vms", self.vms);
+    archive("capacity", self.capacity)("largest_vm", self.largest_vm)("vms", self.vms);
   }
+};
+
+struct CloudReading {
+  std::vector<CloudHost> hosts{};
+  reactor::Duration time{};           ///< by the cloud's clock, since 1970
+  std::vector<Creation> creations{};  ///< of all VMs that are not deleted
 };
 
 class Cloud : public Migrator {
  public:
-  /// Gives one result for each of `hosts`. A host that the cloud does not know is `closed`.
+  /// Gives one CloudHost for each of `hosts`. A host that the cloud does not know is `closed`.
   /// Errors: unreachable, refused, malformed.
-  virtual void read(std::vector<HostId> hosts, Done<std::vector<CloudHost>> done) = 0;
+  virtual void read(std::vector<HostId> hosts, Done<CloudReading> done) = 0;
 
   /// Makes the host `cordoned`, or `open` again. It opens only after the cloud has heard from the
   /// host during this call, which can take a minute. Errors: busy (the host is not ready), refused

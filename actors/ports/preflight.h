@@ -198,14 +198,14 @@ struct HostFacts {
   std::optional<std::string> machine{};
   /// The host has S3, or a suspend command. None: an older agent, which can only suspend.
   std::optional<bool> can_suspend{};
-  /// Whether the cloud's configuration on the host permits postcopy. None: the agent finds none.
-  std::optional<bool> cloud_postcopy{};
+  /// Whether the manager's configuration on the host permits postcopy. None: the agent finds none.
+  std::optional<bool> manager_postcopy{};
   static void fields(auto& archive, auto& self) {
     archive("v", self.version)("userfaultfd", self.userfaultfd)("qemu_user", self.qemu_user);
     archive("first_port", self.first_port)("last_port", self.last_port);
     archive("address_here", self.address_here)("clock", self.clock)("duties", self.duties);
     archive("machine", self.machine)("can_suspend", self.can_suspend);
-    archive("cloud_postcopy", self.cloud_postcopy);
+    archive("manager_postcopy", self.manager_postcopy);
   }
   friend bool operator==(const HostFacts&, const HostFacts&) = default;
 };

@@ -61,7 +61,7 @@ void Hosts::reconcile(Host& host) {
                       host.reserve,
                       !in_wake_test_,
                       std::ssize(host.watched()),
-                      !host.cloud || host.cloud->may_sleep()};
+                      !host.limits.may_get_vms};
   context_.queue.set_deadline(host, actor.reconcile(turn(), host.load, demand));
   if (std::get<HostState>(before) != actor.state() && actor.state() == HostState::suspending)
     INVARIANT(Pool::needed_by(host) == 0 && guard_.may_act());
@@ -98,7 +98,6 @@ void Hosts::configure(const input::HostRecords& records) {
       host.actor.report(turn(), {removed_in_use, {std::ssize(host.copies->all)}});
     if (!added) continue;
     host.admission = Admission{id};
-    if (pool_.settings.cloud) host.cloud.emplace();
     guard_.wait_for(id);
     if (!guard_.why_not_leading() || records.contains(id)) meet(id, records);
   }

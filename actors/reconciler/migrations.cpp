@@ -28,11 +28,11 @@ MigrationSettings settings_for(const Pool& pool, const VmId& vm) {
   return out;
 }
 
-// Nobody can pause a VM while its cloud migrates it. A pause is the cloud's own, and ends by
-// itself. And where a cloud does not permit postcopy, it answers a switch by such a pause.
-bool is_wrong_in_cloud(const Pool& pool, const Migration& migration, MigrationEffect what) {
+// Nobody can pause a VM while its manager migrates it. A pause is the manager's own, and ends by
+// itself. And where another manager does not permit postcopy, it answers a switch by such a pause.
+bool is_wrong_with_manager(const Pool& pool, const Migration& migration, MigrationEffect what) {
   using enum MigrationEffect;
-  if (!pool.settings.cloud) return false;
+  if (!pool.settings.manager) return false;
   if (what == switch_over) return !may_be_postcopy(pool.mode_of(migration.plan().vm));
   return what == suspend_source || (what == suspend_target && migration.over());
 }
@@ -170,7 +170,7 @@ void Migrations::act(const Migration& migration, MigrationEffect what) {
       return migration.over() ? void() : tell(plan.id, *no);
   if (only_watches(pool_, plan.vm) && what != poll_source && what != poll_target && what != search)
     return;
-  if (is_wrong_in_cloud(pool_, migration, what)) return;
+  if (is_wrong_with_manager(pool_, migration, what)) return;
   ports::SavedMigration saved = pool_.inventory.at(plan.vm).operation->saved;
   saved.ran_on = migration.evidence().ran_on;
   const auto on = [&](const HostId& host, DomainAct act) {

@@ -203,7 +203,7 @@ void Moves::choose_reserve() {
   const PowerSettings& power = pool_.settings.power;
   const bool changed = std::exchange(reserved_, context_.room_changes) != context_.room_changes;
   const bool wanted = power.reserve != 0 || power.failover_hosts != 0 || reserve_.is_planned() ||
-                      pool_.settings.cloud;
+                      pool_.settings.manager;
   if (reserve_at_ != reactor::Instant{} && (!wanted || (!changed && context_.now < reserve_at_)))
     return;
   reserve_at_ = context_.now + kEvery;
@@ -232,7 +232,7 @@ void Moves::start_ready(bool tick) {
     const Host& target = pool_.hosts.at(vm.target());
     if (auto why = why_none_leaves(pool_, vm.host()))
       vms_.tell(id, Refused{*std::move(why)});
-    else if (target.actor.answers() && !target.waits_for_cloud() &&
+    else if (target.actor.answers() && !target.waits_for_uncordon() &&
              target.capabilities.answered(context_.now) && pool_.connected(vm.host()) &&
              take_slot(id, vm, tick || pool_.slots(Slot::awaited) == 0))
       start_or_refuse(id);

@@ -23,12 +23,12 @@ Presence presence_of(const HostActor& host) {
 
 PoolState PoolGuard::state() const {
   if (why_not_leading_) return PoolState::not_leading;
-  if (held_ || cloud_silent_) return PoolState::held;
+  if (held_ || outside_hold_) return PoolState::held;
   return paused_ ? PoolState::paused : PoolState::leading;
 }
 
 std::optional<Reason> PoolGuard::why_held() const {
-  if (cloud_silent_) return cloud_silent_;
+  if (outside_hold_) return outside_hold_;
   if (held_ || !paused_) return held_;
   return Reason{.code = pause_begun, .clears_at = paused_until_};
 }
@@ -49,12 +49,17 @@ void PoolGuard::take(const input::StandbyChanged& event) {
 }
 
 // The tail gets only the first cause, because the texts of one outage differ.
-void PoolGuard::hold_for_cloud(std::optional<std::string> why_not) {
+void PoolGuard::hold(Reason why) {
   const PoolState from = state();
-  const bool was_silent = std::exchange(cloud_silent_, std::nullopt).has_value();
-  if (why_not) cloud_silent_ = Reason{.code = cloud_silent, .detail = *std::move(why_not)};
-  if (was_silent == cloud_silent_.has_value()) return;
-  say(from, cloud_silent_.value_or(Reason{cloud_back}));
+  if (std::exchange(outside_hold_, why)) return;
+  say(from, std::move(why));
+  context_.touch_all();
+}
+
+void PoolGuard::release(Reason why) {
+  const PoolState from = state();
+  if (!std::exchange(outside_hold_, std::nullopt)) return;
+  say(from, std::move(why));
   context_.touch_all();
 }
 

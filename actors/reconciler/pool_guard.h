@@ -1,6 +1,6 @@
 // Decides whether nemuri may start anything new. It may not while Redis is gone, another controller
-// leads, too many hosts are unreachable, a cloud does not answer, or an operator has paused it.
-// After a start, it also waits until it has seen all hosts.
+// leads, too many hosts are unreachable, another manager does not answer, or an operator has paused
+// it. After a start, it also waits until it has seen all hosts.
 #pragma once
 
 #include "actors/reconciler/turn_context.h"
@@ -30,8 +30,9 @@ class PoolGuard {
   void take(const input::NotLeading& event);
   void take(const input::PauseAsked& event);
   void take(const input::StandbyChanged& event);
-  /// Says why the last reading of the cloud has failed. None: it has succeeded.
-  void hold_for_cloud(std::optional<std::string> why_not);
+  /// Holds the pool for a cause that the guard does not watch itself.
+  void hold(Reason why);
+  void release(Reason why);
   void wait_for(const HostId& host) { unmet_.insert(host); }
   void met(const HostId& host) { unmet_.erase(host); }
   /// Call this when a host may have changed, and before it is `removed`.
@@ -49,7 +50,7 @@ class PoolGuard {
     archive("not_leading", self.why_not_leading_)("synced", self.synced_)("led_since",
                                                                           self.led_since_);
     archive("held", self.held_)("paused", self.paused_)("paused_until", self.paused_until_);
-    archive("unmet", self.unmet_)("cloud_silent", self.cloud_silent_);
+    archive("unmet", self.unmet_)("outside_hold", self.outside_hold_);
   }
 
  private:
@@ -61,7 +62,7 @@ class PoolGuard {
   bool synced_ = false;
   std::optional<reactor::Instant> led_since_;  ///< when this controller first led
   std::optional<Reason> held_;
-  std::optional<Reason> cloud_silent_;
+  std::optional<Reason> outside_hold_;
   bool paused_ = false;
   std::optional<reactor::Instant> paused_until_;  ///< none: until an operator ends it
   std::set<HostId> unmet_;

@@ -31,6 +31,7 @@ Reconciler::Reconciler(Settings settings, PolicyFactory policies)
   const bool known = moves_.use_policy();
   INVARIANT(known);
   hosts_.configure({});
+  cloud_.configure();
 }
 
 // Gives the input to each part that has a take() for it. The order matters: the guard must lead
@@ -49,6 +50,7 @@ void Reconciler::route(const input::NewSettings& input) {
   moves_.use_policy();
   context_.report_pool({.code = settings_read, .detail = input.difference});
   hosts_.configure(input.records);
+  cloud_.configure();
 }
 
 // The tail reports only the first failure of alert.command, and when the command works again.

@@ -35,6 +35,7 @@ class Reconciler {
   PoolState pool_state() const { return guard_.state(); }
   std::optional<Reason> why_held() const { return guard_.why_held(); }
   input::PauseAsked pause() const { return guard_.pause(); }
+  const CloudNodes& cloud() const { return cloud_; }
   const Alerts& alerts() const { return alerts_; }
 
   std::string snapshot() const;  ///< JSON

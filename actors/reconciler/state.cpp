@@ -38,6 +38,7 @@ reactor::Result<std::unique_ptr<Reconciler>> Reconciler::restore(std::string_vie
     return reactor::Error{reactor::Errc::malformed, "the snapshot does not parse"};
   context.pool.rebuild_index();
   context.queue.rebuild(context.pool);
+  reconciler->cloud_.configure();
   reconciler->hosts_.rebuild_index();
   return reconciler;
 }

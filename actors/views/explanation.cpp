@@ -117,8 +117,8 @@ class Explainer {
     if (const auto why = host.actor.left_awake(now_, power)) return say("now", *why);
     if (now_ < host.actor.rejections().awake_until(host.actor.since()))
       return say("now", "stays awake for a while, so that you can repair it");
-    if (host.reserve && host.cloud)
-      return say("now", "stays awake as a reserve for the cloud's new VMs, or for growing load");
+    if (host.reserve && host.limits.keeps_headroom)
+      return say("now", "stays awake as a reserve for new VMs, or for growing load");
     if (host.reserve)
       return say(
           "now",

@@ -73,8 +73,7 @@ std::optional<Wait> host_waits(Instant now, const Pool& pool, const Host& host) 
   if (powers_off && actor.state() == HostState::suspending) return Wait{"its shutdown"};
   if (const auto until = actor.quarantined_until())
     return wait_of(now, {.code = ReasonCode::host_quarantined, .clears_at = until});
-  if (const auto why = host.cloud ? host.cloud->why_never_sleeps() : std::nullopt)
-    return wait_of(now, *why);
+  if (const auto& why = host.limits.why_never_sleeps()) return wait_of(now, *why);
   if (const auto why = actor.left_awake(now, pool.settings.power)) return wait_of(now, *why);
   if (const auto& why = actor.connection().rejected ? actor.connection().rejected : host.said)
     return Wait{to_text(*why), why->code};
@@ -101,7 +100,7 @@ api::HostStatus host_status(Instant now, const Pool& pool, const Host& host) {
   out.libvirt = host.actor.connection().state;
   out.power = power_status(now, pool, host);
   out.waits = host_waits(now, pool, host);
-  if (host.cloud) out.cloud = {host.cloud->last().scheduling, host.cloud->last().duty};
+  out.schedulable = !host.limits.unschedulable && !host.limits.cordoned;
   const Load promised = host.admission.promised();
   out.admission = {host.admission.tickets_out(), host.terms.admission.tickets,
                    host.admission.waiting(), bounded(promised.cpu), bounded(promised.memory)};

@@ -47,7 +47,7 @@ void read_root(Reader& reader, const YAML::Node& root, const StateReader& state,
   if (!reader.places().contains("admission.memory_reserve"))
     into.settings.vm_overhead = kVmOverhead;
   if (const OpenStackSettings& openstack = into.drivers.openstack; !openstack.cloud.empty())
-    into.settings.cloud = {openstack.postcopy};
+    into.settings.manager = {openstack.postcopy};
   read_hosts(reader, root["hosts"], state(into), into);
   if (reader.places().contains("rules")) read_rules(reader, root["rules"], "rules", into.settings);
   read_meters(reader, root["meters"], into);

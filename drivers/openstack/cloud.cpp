@@ -35,7 +35,7 @@ class OpenStack final : public actors::ports::Cloud {
   OpenStack(const OpenStack&) = delete;
   OpenStack& operator=(const OpenStack&) = delete;
 
-  void read(std::vector<HostId> hosts, Done<std::vector<CloudHost>> done) override {
+  void read(std::vector<HostId> hosts, Done<actors::ports::CloudReading> done) override {
     run(reads_, done, [this, hosts](Api& api) { return reader_.read(api, hosts); });
   }
   void cordon(const HostId& host, bool on, Done<Unit> done) override {

@@ -16,7 +16,7 @@ std::unique_ptr<actors::ports::Cloud> make_cloud(reactor::Scheduler& loop,
 
 struct PoolHost {
   actors::HostId name;
-  std::optional<bool> permits_postcopy;  ///< as in HostFacts::cloud_postcopy
+  std::optional<bool> permits_postcopy;  ///< as in HostFacts::manager_postcopy
 };
 /// Paragraphs for `nemuri doctor`. With a fault, nemuri cannot work with some host.
 struct Findings {

@@ -40,7 +40,7 @@ void check_services(Api& api, const std::vector<PoolHost>& hosts, Findings& out)
     in_pool.insert(service);
     service ? known.push_back(host.name) : out.faults.push_back(no_service_of(host.name));
   }
-  for (const CloudHost& host : Reader{}.read(api, known))
+  for (const CloudHost& host : Reader{}.read(api, known).hosts)
     if (const std::string& why = host.duty.empty() ? host.why_closed : host.duty; !why.empty())
       out.notes.push_back(host.host.text + " does not go to sleep: " + actors::clean(why));
   for (const ComputeService& service : services)

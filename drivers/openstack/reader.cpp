@@ -83,12 +83,12 @@ void Reader::read_servers(Api& api, bool all) {
       continue;
     }
     groups_are_old_ |= !servers_.contains(*id);  // a new server may be in a group
-    const Server& server = servers_[*id] = {
-        text_at(one, "OS-EXT-SRV-ATTR:host"), text_at(one, "status"),
-        text_at(one, "OS-EXT-STS:task_state"), one.value("locked", false),
-        size_of(one.value("flavor", Json{}), one.value("image", Json{}).is_object())};
-    if (const auto created = parse_time(text_at(one, "created")))
-      creations_.note(*id, *created, server.size, server.host, server.status == "ERROR");
+    servers_[*id] = {text_at(one, "OS-EXT-SRV-ATTR:host"),
+                     text_at(one, "status"),
+                     text_at(one, "OS-EXT-STS:task_state"),
+                     one.value("locked", false),
+                     size_of(one.value("flavor", Json{}), one.value("image", Json{}).is_object()),
+                     parse_time(text_at(one, "created"))};
   }
 }
 
@@ -182,20 +182,17 @@ void Reader::add_servers(const std::map<std::string, CloudHost*>& hosts) const {
   }
 }
 
-void Reader::add_headroom(std::chrono::seconds now,
-                          const std::map<std::string, CloudHost*>& hosts) const {
-  std::map<std::string, std::map<std::string, Allocation>> zones;
-  for (const auto& [name, host] : hosts)
-    zones[host->zone][name] = host->capacity;
-  for (const auto& [zone, capacities] : zones) {
-    actors::ports::Headroom headroom = creations_.headroom(now, capacities);
-    for (const auto& [name, capacity] : capacities)
-      if (const Allocation largest = largest_flavor(capacity);
-          largest.memory > headroom.largest.memory)
-        headroom.largest = largest;
-    for (const auto& [name, capacity] : capacities)
-      hosts.at(name)->headroom = headroom;
+std::vector<actors::ports::Creation> Reader::creations(
+    const std::map<std::string, CloudHost*>& hosts) const {
+  std::vector<actors::ports::Creation> out;
+  for (const auto& [id, server] : servers_) {
+    if (!server.created) continue;
+    out.push_back({id, *server.created, server.size, {}, server.status == "ERROR"});
+    if (!server.host.empty())
+      out.back().host = hosts.contains(server.host) ? hosts.at(server.host)->host : HostId{};
   }
+  std::ranges::stable_sort(out, {}, &actors::ports::Creation::at);
+  return out;
 }
 
 // A migration or a new server also has an allocation without a server, but not for long.
@@ -212,7 +209,7 @@ void Reader::check_for_leak(CloudHost& host) {
 }
 
 // The services come first. A server that was placed before its host's cordon is then in the books.
-std::vector<CloudHost> Reader::read(Api& api, const std::vector<HostId>& hosts) {
+actors::ports::CloudReading Reader::read(Api& api, const std::vector<HostId>& hosts) {
   const std::vector<ComputeService> services = read_services(api);
   const Json summaries = api.get(Service::placement, "/allocation_candidates?resources=MEMORY_MB:1")
                              .at("provider_summaries");
@@ -221,8 +218,6 @@ std::vector<CloudHost> Reader::read(Api& api, const std::vector<HostId>& hosts) 
   if (readings_ % kLayoutEvery == 0) read_layout(api);
   if (groups_are_old_) read_groups(api);
   ++readings_;
-  const std::chrono::seconds now = time_in_nova(services);
-  creations_.forget_old(now);
 
   std::vector<CloudHost> out;
   out.reserve(hosts.size());
@@ -239,12 +234,12 @@ std::vector<CloudHost> Reader::read(Api& api, const std::vector<HostId>& hosts) 
     host.zone = zones_[service->host];
     host.allocated = !provider || provider->free.memory < provider->capacity.memory;
     if (provider) std::tie(host.capacity, host.free) = std::tie(provider->capacity, provider->free);
+    host.largest_vm = largest_flavor(host.capacity);
   }
   add_servers(by_nova_name);
-  add_headroom(now, by_nova_name);
   for (CloudHost& host : out)
     check_for_leak(host);
-  return out;
+  return {out, time_in_nova(services), creations(by_nova_name)};
 }
 
 }  // namespace drivers::openstack

@@ -4,8 +4,8 @@
 // that have changed, and what seldom changes is read once a minute.
 #pragma once
 
+#include "actors/ports/cloud.h"
 #include "drivers/openstack/compute_service.h"
-#include "drivers/openstack/creations.h"
 
 namespace drivers::openstack {
 
@@ -15,13 +15,14 @@ using actors::ports::CloudHost;
 class Reader {
  public:
   /// As Cloud::read(). Throws Failure; the next reading then repeats what is missing.
-  std::vector<CloudHost> read(Api& api, const std::vector<HostId>& hosts);
+  actors::ports::CloudReading read(Api& api, const std::vector<HostId>& hosts);
 
  private:
   struct Server {
     std::string host, status, task;
     bool locked = false;
     Allocation size;
+    std::optional<std::chrono::seconds> created;
   };
   struct Group {
     std::string id, policy;
@@ -41,14 +42,14 @@ class Reader {
   Allocation largest_flavor(const Allocation& capacity) const;
   actors::ports::CloudVm vm_of(const VmId& id, const Server& server) const;
   void add_servers(const std::map<std::string, CloudHost*>& hosts) const;
-  void add_headroom(std::chrono::seconds now, const std::map<std::string, CloudHost*>& hosts) const;
+  std::vector<actors::ports::Creation> creations(
+      const std::map<std::string, CloudHost*>& hosts) const;
   void check_for_leak(CloudHost& host);
 
   std::int64_t readings_ = 0;
   std::map<HostId, std::int64_t> unexplained_;  ///< readings in a row; see check_for_leak()
   bool groups_are_old_ = true;
   std::map<VmId, Server> servers_;
-  Creations creations_;
   std::string since_, newest_;  ///< the latest change of a server, in the last two readings
   std::map<VmId, Group> groups_;
   std::map<std::string, std::string> providers_, zones_;  ///< by Nova's name of the host

@@ -18,7 +18,7 @@ CloudHost SimCloud::books_of(const HostId& host) {
   CloudHost out = nodes[host].facts;
   out.host = host;
   out.capacity = out.free = nodes[host].capacity;
-  out.headroom = headroom;
+  out.largest_vm = largest_vm;
   for (const Domain& domain : world_.hosts()[world_.find(host).value()].domains) {
     const Vm& vm = world_.vms()[domain.vm];
     CloudVm& listed = out.vms.emplace_back(vms[vm.id]);
@@ -34,11 +34,12 @@ CloudHost SimCloud::books_of(const HostId& host) {
 }
 
 // The answer is old when it arrives.
-void SimCloud::read(std::vector<HostId> hosts, Done<std::vector<CloudHost>> done) {
+void SimCloud::read(std::vector<HostId> hosts, Done<actors::ports::CloudReading> done) {
   std::vector<CloudHost> out(hosts.size());
   std::ranges::transform(hosts, out.begin(), [this](const HostId& host) { return books_of(host); });
   later(answers_after, [=, this] {
-    is_down ? done(reactor::Error{reactor::Errc::unreachable, "the cloud is down"}) : done(out);
+    is_down ? done(reactor::Error{reactor::Errc::unreachable, "the cloud is down"})
+            : done(actors::ports::CloudReading{out, time, creations});
   });
 }
 

@@ -24,7 +24,9 @@ class SimCloud final : public actors::ports::Cloud {
 
   std::map<HostId, Node> nodes;
   std::map<VmId, actors::ports::CloudVm> vms;  ///< only `pinned`, `group` and `at_most` count
-  actors::ports::Headroom headroom{.largest = {1, {2 << 20}, 0}};
+  actors::ports::Allocation largest_vm{1, {2 << 20}, 0};
+  std::vector<actors::ports::Creation> creations;
+  reactor::Duration time{};  ///< the cloud's clock; only tests advance it
   reactor::Duration answers_after{200}, opens_after{5'000};
   bool is_down = false, refuses_migrations = false, fails_after_migrations = false;
 
@@ -32,7 +34,7 @@ class SimCloud final : public actors::ports::Cloud {
   /// Drops the answers to all calls so far, as if the controller was killed.
   void client_ended() { ++client_; }
 
-  void read(std::vector<HostId> hosts, Done<std::vector<actors::ports::CloudHost>> done) override;
+  void read(std::vector<HostId> hosts, Done<actors::ports::CloudReading> done) override;
   void cordon(const HostId& host, bool on, Done<reactor::Unit> done) override;
   void migrate(const actors::ports::MigrateCall& call, Done<reactor::Unit> done) override;
   void abort(const HostId& source, const VmId& vm, Done<reactor::Unit> done) override {

@@ -75,8 +75,8 @@ TEST_CASE("alerts: a host's storage and its cloud do not clear each other's aler
   People people;
   const auto says = [&](ReasonCode code) { return people.hear({host("awake", "awake", code)}); };
   CHECK(says(ReasonCode::host_not_ready) == Told{"not_ready raised 1"});
-  CHECK(says(ReasonCode::cloud_closed) == Told{"unschedulable raised 1"});
-  CHECK(says(ReasonCode::cloud_open) == Told{"unschedulable cleared 1"});
+  CHECK(says(ReasonCode::host_unschedulable) == Told{"unschedulable raised 1"});
+  CHECK(says(ReasonCode::host_schedulable) == Told{"unschedulable cleared 1"});
   CHECK(people.alerts.open().size() == 1);
 }
 

@@ -13,7 +13,7 @@ namespace {
 
 Settings cloud_of(int hosts, bool postcopy = true) {
   Settings out = pool_of(0, hosts);
-  out.cloud = {postcopy};
+  out.manager = {postcopy};
   return out;
 }
 
@@ -121,6 +121,14 @@ void disturb(World& world, Dice& dice, const std::string& new_vm) {
   cloud.answers_after = dice.one_in(8) ? dice.roll(50) * 1s : 200ms;
 }
 
+void had_a_burst(World& world, std::int64_t vms) {
+  for (std::int64_t vm = 0; vm < vms; ++vm)
+    world.cloud().creations.push_back({vm_id("old" + std::to_string(vm)),
+                                       {},
+                                       world.cloud().largest_vm,
+                                       world.settings().hosts[0].name});
+}
+
 }  // namespace
 
 TEST_CASE(
@@ -161,7 +169,7 @@ TEST_CASE("cloud: postcopy needs the operator's word, and no switch is asked wit
 
 TEST_CASE("cloud: a host's own configuration can forbid postcopy") {
   const auto source = [](std::optional<bool> permits) {
-    return ports::HostInfo{.facts = ports::HostFacts{.cloud_postcopy = permits}};
+    return ports::HostInfo{.facts = ports::HostFacts{.manager_postcopy = permits}};
   };
   CHECK(usual_mode(cloud_of(1), source(false)) == ports::MigrationMode::precopy);
   CHECK(usual_mode(cloud_of(1), source({})) == ports::MigrationMode::postcopy);
@@ -176,7 +184,7 @@ TEST_CASE("cloud: VMs move only where the cloud would allow it") {
     cloud.nodes[{"s2"}].facts.zone = "other";
   }
   SUBCASE("its books") {
-    cloud.headroom = {};
+    cloud.largest_vm = {};
     cloud.nodes[{"s1"}].capacity.vcpus = cloud.nodes[{"s2"}].capacity.vcpus = 1;
   }
   SUBCASE("anti-affinity") {
@@ -186,14 +194,14 @@ TEST_CASE("cloud: VMs move only where the cloud would allow it") {
     cloud.vms[vm_id("a")] = cloud.vms[vm_id("b")] = {.pinned = "it is locked"};
   }
   SUBCASE("the emptied host would have to stay awake for new VMs") {
-    cloud.headroom.largest.memory = {14 << 20};
+    cloud.largest_vm.memory = {14 << 20};
   }
   check_stays_spread(world);
 }
 
 TEST_CASE("cloud: one plan does not book the same room twice") {
   World world{cloud_of(4)};
-  world.cloud().headroom = {};
+  world.cloud().largest_vm = {};
   for (const char* host : {"s1", "s2", "s3", "s4"}) {
     world.add(std::string{"on-"} + host, host);
     world.cloud().nodes[{host}].capacity.vcpus = 2;
@@ -206,7 +214,7 @@ TEST_CASE("cloud: one plan does not book the same room twice") {
 TEST_CASE("cloud: each zone keeps room for a new VM, and wakes a host when that room is used") {
   World world = spread_world();
   world.cloud().nodes[{"s3"}].facts.zone = "empty zone";
-  world.cloud().headroom.largest.memory = {11 << 20};
+  world.cloud().largest_vm.memory = {11 << 20};
   REQUIRE(run_safely(world, [&] { return asleep(world) == 1; }));
   world.run(1min);
   CHECK(scheduling(world, "s3") == Scheduling::open);
@@ -217,8 +225,7 @@ TEST_CASE("cloud: each zone keeps room for a new VM, and wakes a host when that 
 
 TEST_CASE("cloud: on rack servers, a burst of new VMs finds room while the next host boots") {
   World world = rack_world(10, 3);
-  world.cloud().headroom.burst = 10;
-  world.cloud().headroom.each = world.cloud().headroom.largest;
+  had_a_burst(world, 10);
   run_safely(world, never, 20min);
   REQUIRE(asleep(world) >= 6);
   CHECK(world.effects<effect::WakeHost>().empty());
@@ -232,11 +239,11 @@ TEST_CASE("cloud: on rack servers, a burst of new VMs finds room while the next 
 
 TEST_CASE("cloud: after a new VM has found no host, a spare wakes for its next try") {
   World world = packed_world();
-  world.cloud().headroom.spares = 1;
+  world.cloud().creations = {{.vm = vm_id("new"), .failed = true}};
   REQUIRE(run_safely(world, [&] { return asleep(world) == 1; }, 30s));
   run_safely(world, never, 5min);
   CHECK(asleep(world) == 1);
-  world.cloud().headroom.spares = 0;
+  world.cloud().time = 31min;
   CHECK(run_safely(world, [&] { return asleep(world) == 2; }));
 }
 
@@ -247,7 +254,7 @@ TEST_CASE("cloud: after random faults, exactly the sleeping hosts are cordoned")
     Dice dice{static_cast<std::uint64_t>(seed)};
     World world = rack_world(4, 2);
     auto& cloud = world.cloud();
-    cloud.headroom = {cloud.headroom.largest, dice.roll(8), cloud.headroom.largest};
+    had_a_burst(world, dice.roll(8));
     for (int step = 0; step < 40; ++step) {
       run_safely(world, never, (1 + dice.roll(90)) * 1s);
       disturb(world, dice, "new" + std::to_string(step));
@@ -275,7 +282,7 @@ TEST_CASE("cloud: a VM that is placed just before the cordon keeps its host awak
   REQUIRE(world.run_until([&] { return scheduling(world, "s3") == Scheduling::cordoned; }));
   world.run(2s);
   world.cloud().nodes[{"s3"}].facts.allocated = true;
-  CHECK(why_s3_is_awake(world).ends_with("its books have an allocation here"));
+  CHECK(why_s3_is_awake(world).ends_with("has an allocation here"));
   CHECK(scheduling(world, "s3") == Scheduling::open);
 }
 
@@ -381,7 +388,7 @@ TEST_CASE("cloud: a failure after libvirt has finished is reported, and spares t
 
 TEST_CASE("cloud: a drain makes room for a large flavor, one migration at a time") {
   World world{cloud_of(3), 20s};
-  world.cloud().headroom.largest.memory = {15 << 20};
+  world.cloud().largest_vm.memory = {15 << 20};
   for (const char* vm : {"a", "b"})
     for (const char* host : {"s1", "s2", "s3"})
       world.add(std::string{vm} + host, host);

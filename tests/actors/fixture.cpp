@@ -131,7 +131,7 @@ struct World::Run final : drivers::sim::AgentOutlet {
     checker->controller_starts();
     const auto wall = [this] { return models->store().wall_clock(); };
     Ports all = ports.emplace(*this, *models).ports();
-    if (scenario.settings.cloud) all.cloud = &*cloud;
+    if (scenario.settings.manager) all.cloud = &*cloud;
     controller.emplace(loop, all, ControllerSetup{scenario.settings, "test", wall});
     relay.set(&*controller, &*controller);
     models->store().tell(relay);

@@ -286,11 +286,11 @@ TEST_CASE("preflight: a cloud prepares the target for its VM, but needs shared d
   using ports::ResourceKind;
   Pair pair;
   pair.vm.blockers = {{BlockerKind::other_manager, "managed by others"}};
-  const auto verdict = [&](bool by_cloud, const ports::ResourceStatus& here) {
+  const auto verdict = [&](bool by_manager, const ports::ResourceStatus& here) {
     pair.at_source.resources = {here};
     pair.at_target.resources = {{here.resource, Condition::missing}};
     preflight::Move move = pair.move();
-    move.by_cloud = by_cloud;
+    move.by_manager = by_manager;
     return obstacle(move).value_or(Finding{}).what;
   };
   const ports::ResourceStatus port{{ResourceKind::interface, "qbr1"}, Condition::local_network};

@@ -1,18 +1,27 @@
 #include "drivers/openstack/reader.h"
 
+#include "actors/policy/cloud_demand.h"
 #include "drivers/openstack/clouds_yaml.h"
 #include "drivers/openstack/doctor.h"
 #include "tests/openstack/recorded.h"
 #include "tests/vm_id.h"
 
+using actors::Headroom;
 using actors::ports::CloudVm;
-using actors::ports::Headroom;
 using actors::ports::Scheduling;
 
 namespace {
 
 struct Reading : Recorded {
-  CloudHost read(const std::string& host) { return reader.read(api, {{host}}).at(0); }
+  CloudHost read(const std::string& host) { return reader.read(api, {{host}}).hosts.at(0); }
+  Headroom headroom(const std::string& host) {
+    const auto reading = reader.read(api, {{host}});
+    demand.add(reading.time, reading.creations);
+    for (const auto& creation : reading.creations)
+      CHECK_FALSE(demand.is_new(reading.time, creation));
+    return demand.headroom(reading.time, std::array{&reading.hosts.at(0)});
+  }
+  actors::CloudDemand demand;
   drivers::openstack::Reader reader;
 };
 
@@ -25,14 +34,17 @@ CloudVm vm_on(const CloudHost& host, const std::string& name) {
 }  // namespace
 
 TEST_CASE_FIXTURE(Reading, "openstack: hosts with their room, zones and servers") {
-  const auto hosts = reader.read(api, {{"h1"}, {"h2"}, {"h3.example.org"}, {"other"}});
+  const auto hosts = reader.read(api, {{"h1"}, {"h2"}, {"h3.example.org"}, {"other"}}).hosts;
   const CloudHost &h1 = hosts[0], &h2 = hosts[1], &h3 = hosts[2], &other = hosts[3];
   const Allocation flavor{1, {128 << 10}, 1};
   CHECK(h1.scheduling == Scheduling::cordoned);
   CHECK_FALSE(h1.allocated);
   CHECK(h1.zone == "cellar");
-  CHECK(h1.headroom == Headroom{.largest = flavor});
-  CHECK(h2.headroom == Headroom{.largest = flavor, .burst = 3, .each = flavor});
+  CHECK(headroom("h1") == Headroom{.largest = flavor});
+  const auto reading = reader.read(api, {{"h2"}, {"h3"}});
+  demand.add(reading.time, reading.creations);
+  CHECK(demand.headroom(reading.time, std::array{&reading.hosts.at(0), &reading.hosts.at(1)}) ==
+        Headroom{.largest = flavor, .burst = 3, .each = flavor});
   CHECK(h2.scheduling == Scheduling::open);
   CHECK(h2.free.memory.count == 256 << 10);
   CHECK(h2.duty.starts_with("the server " + server("db").text() + " is SHUTOFF there"));
@@ -69,7 +81,8 @@ TEST_CASE_FIXTURE(Reading,
     replies["/servers/detail"] = {reply(all)};
     replies["/os-services?"] = {services_with({{"updated_at", "2099-02-01T00:00:00"}})};
     reader = {};
-    return read("h2").headroom.burst;
+    demand = {};
+    return headroom("h2").burst;
   };
   CHECK(burst_of({"2099-01-01T10:00:00", "2099-01-01T10:00:01"}) == 0);
   CHECK(burst_of({"2099-01-09T10:00:00", "2099-01-09T10:04:00", "2099-01-09T10:08:00",
@@ -87,7 +100,7 @@ TEST_CASE_FIXTURE(Reading, "openstack: a server that found no host asks for a sp
     all["servers"][0]["status"] = status;
     replies["/servers/detail"] = {reply(all)};
     replies["/os-services?"] = {services_with({{"updated_at", now}})};
-    return read("h1").headroom.spares;
+    return headroom("h1").spares;
   };
   CHECK(spares("BUILD", "2099-01-01T10:00:01") == 0);
   CHECK(spares("ERROR", "2099-01-01T10:00:06") == 1);

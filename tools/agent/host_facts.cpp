@@ -204,7 +204,7 @@ HostFacts read_host_facts(const AgentSettings& settings) {
   facts.clock = clock_state();
   facts.duties = other_duties(settings);
   if (const auto conf = read_file(settings.qemu_conf)) read_qemu_conf(*conf, facts);
-  facts.cloud_postcopy = nova_permits_postcopy(settings.nova_folder);
+  facts.manager_postcopy = nova_permits_postcopy(settings.nova_folder);
   return facts;
 }
 

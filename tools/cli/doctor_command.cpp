@@ -97,7 +97,7 @@ void add_advice_on_cloud(const Loaded& config, PoolSeen& pool) {
   std::vector<drivers::openstack::PoolHost> hosts;
   hosts.reserve(pool.hosts.size());
   for (const doctor::HostSeen& host : pool.hosts)
-    hosts.push_back({host.host, host.info && host.info->facts ? host.info->facts->cloud_postcopy
+    hosts.push_back({host.host, host.info && host.info->facts ? host.info->facts->manager_postcopy
                                                               : std::nullopt});
   auto [faults, notes] = drivers::openstack::examine(config.drivers.openstack, hosts);
   pool.cloud_works = faults.empty();
@@ -117,7 +117,7 @@ PoolSeen look(const Loaded& config, const doctor::Subjects& subjects, reactor::D
   loop.run();
   out.advice = advice_on_setup(config);
   add_advice_on_failover(config, out.advice);
-  if (config.settings.cloud) add_advice_on_cloud(config, out);
+  if (config.settings.manager) add_advice_on_cloud(config, out);
   for (std::size_t i = 0; i < out.hosts.size(); ++i)
     if (const auto& info = out.hosts[i].info; info && info->facts)
       out.hosts[i].sleep =

@@ -181,7 +181,7 @@ int wake_them(const WakeOptions& options) {
     std::puts(
         "No controller answers. Repeat this command when the controller runs. Otherwise it will "
         "put empty hosts to sleep again.");
-  if (!told && config->settings.cloud)
+  if (!told && config->settings.manager)
     std::puts(
         "Without a controller, Nova starts no servers on these hosts. When a host is up, type: "
         "openstack compute service set --enable HOST nova-compute");

@@ -197,7 +197,7 @@ void Leader::take(Loaded config) {
   if (said.empty()) said = "nothing changed";
   config.settings.pool = config_.settings.pool;
   config.settings.dry_run = config_.settings.dry_run;
-  config.settings.cloud = config_.settings.cloud;
+  config.settings.manager = config_.settings.manager;
   config.drivers.state_dir = config_.drivers.state_dir;
   config.drivers.redis = config_.drivers.redis;
   config_ = std::move(config);

@@ -23,7 +23,7 @@ class RealHosts final : public PoolHosts {
         wake_(loop, make_power_drivers(config), config.drivers.wake.operations),
         hypervisor_(loop, config.drivers.libvirt, domains) {
     meters_.configure(config.drivers);
-    if (config.settings.cloud)
+    if (config.settings.manager)
       cloud_ = drivers::openstack::make_cloud(loop, config.drivers.openstack);
   }
 

@@ -58,7 +58,7 @@ Row row_of(const PoolSeen& pool, const actors::Settings& settings, const HostSee
             .cpu = cpu_of(source, vm),
             .mode = rules.mode_of(vm.vm, vm.labels, usual_mode(settings, source.info)),
             .allowed = rules.allowed_for(vm.vm),
-            .by_cloud = settings.cloud.has_value()};
+            .by_manager = settings.manager.has_value()};
   move.source.probe = source.probed_vms.contains(vm.vm) ? &source.probed_vms.at(vm.vm) : nullptr;
   Row row{vm.name, vm.vm, source.host, {}};
   for (const HostSeen& target : pool.hosts)

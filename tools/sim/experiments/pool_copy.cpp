@@ -62,7 +62,7 @@ drivers::sim::HostModel host_model(const actors::Pool& real, const actors::Host&
 // The labels of the models say which VMs stay where they are.
 actors::Settings acting(actors::Settings settings) {
   settings.dry_run = false;
-  settings.cloud.reset();
+  settings.manager.reset();
   settings.power.wake_test = actors::WakeTestMode::off;
   settings.managed = settings.excluded = {};
   settings.hosts = {};
