@@ -1,4 +1,4 @@
-// WakeTests, the reserve, records of wakes: in a whole pool.
+// Wake tests, the reserve, records of wakes: in a whole pool.
 #include "tests/actors/pools.h"
 
 using namespace actors;

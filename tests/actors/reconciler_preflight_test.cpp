@@ -122,7 +122,7 @@ TEST_CASE("preflight: a domain of its name runs on a host: no candidate, till it
 TEST_CASE("preflight: mended on a host: managed again") {
   World world = choosy_world({});
   world.host("s1").machines = {"pc", "q35"};
-  world.load("b", 900);  // wakes s1, which is synced anew
+  world.load("b", 900);  // wakes s1, which is inspected anew
   REQUIRE(world.run_until([&] { return world.parked("a"); }));
   CHECK(world.count("a", ReasonCode::movable_again) == 1);
   world.check_replays();

@@ -1,5 +1,5 @@
 // What whole simulations cost, with their start: the models, the controller, the checker and the
-// energy books. An item is one VM for one second. bench.md has the goals.
+// energy accounts. An item is one VM for one second. bench.md has the goals.
 #include <benchmark/benchmark.h>
 #include <malloc.h>
 
