@@ -96,7 +96,7 @@ struct UntilEmpty {
     if (!out.waits_for.empty()) return nothing_left(context, out);
     say_empty(context.pool, hosts, out.messages);
     if (lost.empty()) return true;
-    return refusal(fmt::format("{} stopped running during the migration; see nemuri status",
+    return refusal(fmt::format("{} stopped running during the migration; see nemuri vm list",
                                fmt::join(lost, ", ")));
   }
 };

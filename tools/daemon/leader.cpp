@@ -225,7 +225,9 @@ void Leader::wind_down() {
 
 void Leader::leave_when_done() {
   if (!leaving_at_ || left_) return;
-  if (hands_over_ || controller_.migrations() == 0 || loop_.now() >= *leaving_at_) leave();
+  constexpr reactor::Duration kClientsPoll{1'500};  // so that they learn how a migration has ended
+  if (controller_.migrations() > 0) done_at_ = loop_.now() + kClientsPoll;
+  if (hands_over_ || loop_.now() >= done_at_ || loop_.now() >= *leaving_at_) leave();
 }
 
 // After a change of conf.yaml, a restart must not pass the pool to a standby with the old settings.

@@ -64,7 +64,7 @@ class Leader final : public DaemonRole {
   Requests requests_;
   std::optional<Enrolment> enrolment_;          ///< none: no host can join
   std::optional<reactor::Instant> leaving_at_;  ///< deadline of the shutdown, once it was requested
-  reactor::Instant standby_watched_at_{};
+  reactor::Instant done_at_{}, standby_watched_at_{};
   std::string standby_lacks_;  ///< as the controller was last told
   bool hands_over_ = false, left_ = false;
 };

@@ -22,8 +22,8 @@ reactor::Result<bool> Standby::wait(reactor::Loop& loop, Daemon& daemon,
   return *standby.outcome_;
 }
 
-// If our own Redis has a fault, no other controller can lead, and the role of the leader shows
-// more.
+// If our own Redis has a fault, no other controller can lead, and a Leader shows more than
+// a Standby.
 void Standby::look() {
   Peers& peers = daemon_.peers();
   const bool has_fault = !peers.fault().empty();
