@@ -16,7 +16,9 @@ if(CCACHE)
 endif()
 
 add_compile_options(-Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wsign-conversion
-                    -Wnon-virtual-dtor -Woverloaded-virtual -Werror)
+                    -Wnon-virtual-dtor -Woverloaded-virtual)
+# With -O2, each version of g++ has other false warnings. They must not keep a user from the packages.
+add_compile_options($<$<NOT:$<CONFIG:Release>>:-Werror>)
 # The default build is for trying and testing: -Og compiles fastest. The Debian packages and the benchmarks
 # use the build type Release.
 if(NOT CMAKE_BUILD_TYPE)
