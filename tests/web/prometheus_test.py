@@ -47,7 +47,8 @@ class Prometheus(RunningPool):
                                        "--web.listen-address=127.0.0.1:0"], stderr=log)
         cls.addClassCleanup(server.wait)
         cls.addClassCleanup(server.kill)
-        ready = re.compile(r'"Listening on" address=(\S+).*Server is ready', re.DOTALL)
+        cls.addClassCleanup(lambda: print(text_of(path + ".log")))
+        ready = re.compile(r'^(?=.*Server is ready).*"Listening on" address=(\S+)', re.DOTALL)  # in either order
         cls.server = until(lambda: ready.search(text_of(path + ".log")), "Prometheus is ready").group(1)
 
     def get(self, path, **words):
