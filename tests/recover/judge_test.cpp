@@ -8,17 +8,17 @@ using enum DomainState;
 
 namespace {
 
-using Change = std::function<void(Picture&)>;
+using Change = std::function<void(VmFacts&)>;
 
-Seen on(const char* host, DomainState state, const char* disks = "a") {
+Copy on(const char* host, DomainState state, const char* disks = "a") {
   const bool migrates = is_part(state);
-  Seen out{
+  Copy out{
       .host = {host}, .state = state, .domain_id = is_gone(state) ? 0 : 7, .migrates = migrates};
   if (!migrates || actors::has_switched(state)) out.definition = Summary{disks};
   return out;
 }
 
-Seen with(bool Seen::* flag, Seen copy) {
+Copy with(bool Copy::* flag, Copy copy) {
   copy.*flag = !(copy.*flag);
   return copy;
 }
@@ -28,11 +28,11 @@ Options keep(const char* host) {
 }
 const Options kGiveUp{.give_up = true}, kOnH3{.on = HostId{"h3"}};
 
-const Change kLost = [](Picture& vm) { vm.interrupted = true; };
-const Change kThirdRan = [](Picture& vm) { vm.ran_elsewhere = true; };
-const Change kLeavesH1 = [](Picture& vm) { vm.leaving = HostId{"h1"}; };
+const Change kLost = [](VmFacts& vm) { vm.interrupted = true; };
+const Change kThirdRan = [](VmFacts& vm) { vm.ran_elsewhere = true; };
+const Change kLeavesH1 = [](VmFacts& vm) { vm.leaving = HostId{"h1"}; };
 Change of_dead_host(bool ran, const char* tie = "") {
-  return [=](Picture& vm) {
+  return [=](VmFacts& vm) {
     vm.kept = Summary{"a", tie};
     vm.kept_from = {"dead"};
     vm.kept_from_dead = true;
@@ -42,7 +42,7 @@ Change of_dead_host(bool ran, const char* tie = "") {
 
 struct Row {
   const char* situation;
-  std::vector<Seen> copies;
+  std::vector<Copy> copies;
   /// The steps; or "no: " and words of the refusal; or "ok: " and words of the answer.
   std::string expected;
   Options options{};
@@ -61,7 +61,7 @@ std::string steps_of(const Verdict& verdict) {
 
 void check(const std::vector<Row>& rows) {
   for (const Row& row : rows) {
-    Picture vm{.name = "web", .copies = row.copies, .kept = Summary{"a"}, .kept_from = {"h1"}};
+    VmFacts vm{.name = "web", .copies = row.copies, .kept = Summary{"a"}, .kept_from = {"h1"}};
     vm.room = HostId{"free"};
     if (row.change) row.change(vm);
     const Verdict verdict = judge(vm, row.options);
@@ -74,14 +74,14 @@ void check(const std::vector<Row>& rows) {
   }
 }
 
-const Seen kRuns = on("h1", running), kSource = on("h1", paused_postcopy_failed),
+const Copy kRuns = on("h1", running), kSource = on("h1", paused_postcopy_failed),
            kTarget = on("h2", running_postcopy_failed), kOff = on("h1", shut_off);
 
 }  // namespace
 
 TEST_CASE("recover: it changes nothing while it cannot see all, or somebody else is at work") {
-  const auto works = [](Work work) { return [=](Picture& vm) { vm.work = work; }; };
-  const Change unlisted = [](Picture& vm) { vm.unlisted = HostId{"h9"}; };
+  const auto works = [](Work work) { return [=](VmFacts& vm) { vm.work = work; }; };
+  const Change unlisted = [](VmFacts& vm) { vm.unlisted = HostId{"h9"}; };
   check({
       {"healthy", {kRuns}, "ok: web runs on h1, and needs no recovery."},
       {"paused", {on("h1", paused)}, "ok: is paused on h1"},
@@ -89,14 +89,14 @@ TEST_CASE("recover: it changes nothing while it cannot see all, or somebody else
        {kSource},
        "no: nemuri recover h9",
        kGiveUp,
-       [](Picture& vm) { vm.silent = HostId{"h9"}; }},
+       [](VmFacts& vm) { vm.silent = HostId{"h9"}; }},
       {"removed host", {kSource}, "no: --host-is-off", {}, unlisted},
       {"removed and off", {kSource}, "destroy h1, start h1", {.host_is_off = true}, unlisted},
       {"nemuri migrates", {kSource, kTarget}, "no: is migrating", kGiveUp, works(Work::migrates)},
       {"nemuri repairs", {kSource}, "no: being repaired", {}, works(Work::repairs)},
       {"nemuri starts", {kOff, on("h2", shut_off)}, "no: being started", {}, works(Work::starts)},
       {"precopy",
-       {with(&Seen::migrates, kRuns), on("h2", paused_migrating)},
+       {with(&Copy::migrates, kRuns), on("h2", paused_migrating)},
        "no: Wait",
        keep("h1")},
       {"it ends", {on("h1", shutting_down), on("h2", running)}, "no: shutting down"},
@@ -105,8 +105,8 @@ TEST_CASE("recover: it changes nothing while it cannot see all, or somebody else
 }
 
 TEST_CASE("recover: a broken postcopy") {
-  const Seen sends = on("h1", paused_postcopy), receives = on("h2", running_postcopy);
-  const Seen waits = on("h2", paused_migrating);
+  const Copy sends = on("h1", paused_postcopy), receives = on("h2", running_postcopy);
+  const Copy waits = on("h2", paused_migrating);
   const std::string boots = "destroy h2, destroy h1, undefine h2, start h1";
   check({
       {"both failed", {kSource, kTarget}, "resume h2<h1"},
@@ -117,7 +117,7 @@ TEST_CASE("recover: a broken postcopy") {
        {sends, receives},
        "resume h2<h1",
        {},
-       [](Picture& vm) { vm.stranded = true; }},
+       [](VmFacts& vm) { vm.stranded = true; }},
       {"given up", {kSource, kTarget}, boots, kGiveUp},
       {"a third host ran it", {kSource, kTarget}, "no: older than its disks", {}, kThirdRan},
       {"that host lies", {kSource, kTarget}, "resume h2<h1", keep("h2"), kThirdRan},
@@ -130,16 +130,16 @@ TEST_CASE("recover: a broken postcopy") {
 }
 
 TEST_CASE("recover: a VM that runs twice, or beside incomplete copies") {
-  const Seen second = on("h2", running), third = on("h3", running);
+  const Copy second = on("h2", running), third = on("h3", running);
   check({
       {"both run", {kRuns, second}, "no: --keep HOST"},
       {"both run, given up", {kRuns, second}, "no: --keep HOST", kGiveUp},
       {"chosen", {kRuns, second}, "discard h1, undefine h1", keep("h2")},
       {"the transient one stays",
-       {kRuns, with(&Seen::persistent, second)},
+       {kRuns, with(&Copy::persistent, second)},
        "discard h1, persist h2<h2, undefine h1",
        keep("h2")},
-      {"snapshots stay", {with(&Seen::has_snapshots, kRuns), second}, "discard h1", keep("h2")},
+      {"snapshots stay", {with(&Copy::has_snapshots, kRuns), second}, "discard h1", keep("h2")},
       {"one is paused", {kRuns, on("h2", paused)}, "discard h2, undefine h2"},
       {"old memory is chosen", {kRuns, on("h2", paused)}, "no: old memory", keep("h2")},
       {"both are paused", {on("h1", paused), on("h2", paused)}, "no: --give-up"},
@@ -161,44 +161,44 @@ TEST_CASE("recover: a lost VM") {
        {kSource, on("h2", shut_off, "b")},
        "destroy h1, undefine h2, start h1"},
       {"remains on the target", {kOff, kTarget}, "destroy h2, undefine h2, start h1"},
-      {"transient", {with(&Seen::persistent, kSource)}, "destroy h1, create h1<h1"},
+      {"transient", {with(&Copy::persistent, kSource)}, "destroy h1, create h1<h1"},
       {"source in maintenance",
-       {with(&Seen::in_maintenance, kSource)},
+       {with(&Copy::in_maintenance, kSource)},
        "destroy h1, undefine h1, create free<h1"},
       {"no remains", {kOff}, "start h1", {}, kLost},
       {"no definition", {}, "create free", {}, kLost},
-      {"only an old definition", {with(&Seen::old, kOff)}, "undefine h1, create free", {}, kLost},
+      {"only an old definition", {with(&Copy::old, kOff)}, "undefine h1, create free", {}, kLost},
       {"nothing to boot from",
        {kTarget},
        "no: keeps none",
        {},
-       [](Picture& vm) { vm.kept.reset(); }},
+       [](VmFacts& vm) { vm.kept.reset(); }},
       {"the rest may be outside", {on("h2", running_postcopy)}, "no: outside the pool"},
-      {"saved", {with(&Seen::saved, kOff)}, "ok: saved memory", {}, kLost},
+      {"saved", {with(&Copy::saved, kOff)}, "ok: saved memory", {}, kLost},
   });
 }
 
 TEST_CASE("recover: definitions") {
-  const Seen other = on("h2", shut_off, "b"), old = with(&Seen::old, other);
+  const Copy other = on("h2", shut_off, "b"), old = with(&Copy::old, other);
   check({
       {"one", {kOff}, "ok: web runs nowhere. h1 has its definition; `nemuri start web`"},
       {"outdated", {kOff, old}, "undefine h2"},
       {"beside a running VM", {kRuns, other}, "undefine h2"},
       {"the only permanent one",
-       {with(&Seen::persistent, kRuns), old},
+       {with(&Copy::persistent, kRuns), old},
        "persist h1<h1, undefine h2"},
-      {"transient", {with(&Seen::persistent, kRuns)}, "ok: needs no recovery"},
+      {"transient", {with(&Copy::persistent, kRuns)}, "ok: needs no recovery"},
       {"same disks", {on("h0", shut_off), kOff}, "undefine h0"},
       {"other disks", {kOff, other}, "no: --keep HOST"},
       {"chosen", {kOff, other}, "undefine h1", keep("h2")},
       {"an old one is chosen", {old}, "undefine h2, define h2<h2", keep("h2")},
-      {"saved memory", {kOff, with(&Seen::saved, on("h2", shut_off))}, "no: --keep HOST"},
-      {"snapshots", {kOff, with(&Seen::has_snapshots, old)}, "no: snapshots or checkpoints on h2"},
+      {"saved memory", {kOff, with(&Copy::saved, on("h2", shut_off))}, "no: --keep HOST"},
+      {"snapshots", {kOff, with(&Copy::has_snapshots, old)}, "no: snapshots or checkpoints on h2"},
       {"moved", {kOff}, "define h3<h1, undefine h1", kOnH3},
       {"maintenance", {kOff}, "define free<h1, undefine h1", {}, kLeavesH1},
-      {"maintenance, saved", {with(&Seen::saved, kOff)}, "no: saved memory", {}, kLeavesH1},
+      {"maintenance, saved", {with(&Copy::saved, kOff)}, "no: saved memory", {}, kLeavesH1},
       {"maintenance, snapshots",
-       {with(&Seen::has_snapshots, kOff)},
+       {with(&Copy::has_snapshots, kOff)},
        "no: snapshots",
        {},
        kLeavesH1},
@@ -206,7 +206,7 @@ TEST_CASE("recover: definitions") {
 }
 
 TEST_CASE("recover: the VMs of a dead host") {
-  const Change full = [](Picture& vm) {
+  const Change full = [](VmFacts& vm) {
     of_dead_host(true)(vm);
     vm.room.reset();
   };
@@ -220,7 +220,7 @@ TEST_CASE("recover: the VMs of a dead host") {
        {},
        of_dead_host(true)},
       {"an old definition",
-       {with(&Seen::old, kOff)},
+       {with(&Copy::old, kOff)},
        "undefine h1, create free",
        {},
        of_dead_host(true)},
@@ -237,16 +237,16 @@ TEST_CASE("recover: the VMs of a dead host") {
 
 TEST_CASE("recover: a host is dead only by its BMC, or by the operator's word") {
   using actors::ports::Power;
-  using enum Life;
+  using enum Liveness;
   struct HostRow {
-    HostPicture host;
-    Life by_itself, if_told;
+    HostFacts host;
+    Liveness by_itself, if_told;
   };
   const std::vector<HostRow> rows{
       {{.name = "answers", .connected = true}, answers, unclear},
-      {{.name = "no BMC"}, unclear, Life::dead},
-      {{.name = "off", .powers_off = true, .power = Power::off}, Life::dead, Life::dead},
-      {{.name = "off, or in S3", .power = Power::off}, unclear, Life::dead},
+      {{.name = "no BMC"}, unclear, Liveness::dead},
+      {{.name = "off", .powers_off = true, .power = Power::off}, Liveness::dead, Liveness::dead},
+      {{.name = "off, or in S3", .power = Power::off}, unclear, Liveness::dead},
       {{.name = "on", .known_dead = true, .power = Power::on}, unclear, unclear},
       {{.name = "suspended with VMs", .power = Power::asleep}, unclear, unclear},
       {{.name = "wrong BMC", .agent_reports = true, .powers_off = true, .power = Power::off},
@@ -255,8 +255,8 @@ TEST_CASE("recover: a host is dead only by its BMC, or by the operator's word") 
       {{.name = "wakes", .wakes = true, .powers_off = true, .power = Power::off}, unclear, unclear},
       {{.name = "sleeps", .sleeps = true, .powers_off = true, .power = Power::off},
        sleeps,
-       Life::dead},
-      {{.name = "known", .known_dead = true}, Life::dead, Life::dead}};
+       Liveness::dead},
+      {{.name = "known", .known_dead = true}, Liveness::dead, Liveness::dead}};
   for (const HostRow& row : rows) {
     INFO(row.host.name);
     CHECK(judge(row.host, {}).life == row.by_itself);

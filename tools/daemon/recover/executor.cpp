@@ -22,14 +22,15 @@ constexpr auto kChanged =
 
 /// All that the operator has confirmed.
 std::string fingerprint(const Findings& findings) {
-  std::string out = fmt::format("{} {}", findings.declares_dead, findings.life.life == Life::dead);
+  std::string out =
+      fmt::format("{} {}", findings.declares_dead, findings.life.life == Liveness::dead);
   for (const Case& one : findings.cases) {
     if (one.verdict.steps.empty()) continue;
     out += "\n" + one.vm.text();
-    for (const Seen& copy : one.picture.copies)
+    for (const Copy& copy : one.facts.copies)
       out += fmt::format(" {} {} {}", copy.host.text, actors::name_of(copy.state), copy.domain_id);
     for (const Step& step : one.verdict.steps)
-      out += "\n" + to_text(step, one.picture);
+      out += "\n" + to_text(step, one.facts);
   }
   return out;
 }
@@ -51,11 +52,11 @@ void Executor::begin(Question question, Findings confirmed, Progress& progress) 
   progress_ = &progress;
   question_ = std::move(question);
   findings_ = std::move(confirmed);
-  const auto dead = findings_.life.life == Life::dead ? findings_.host : std::nullopt;
+  const auto dead = findings_.life.life == Liveness::dead ? findings_.host : std::nullopt;
   for (const Case& one : findings_.cases) {
     if (one.verdict.steps.empty()) continue;
     if (work_on(tools_.pool(), one.vm, dead) != Work::none) return end(kChanged);
-    if (one.picture.room) question_.rooms[one.vm] = *one.picture.room;
+    if (one.facts.room) question_.rooms[one.vm] = *one.facts.room;
   }
   const input::RecoveryAsked needs = needs_of(findings_);
   tools_.controller.command(needs);
@@ -104,10 +105,10 @@ bool Executor::back_up(const Case& one) {
 void Executor::declare_dead() {
   const HostId& host = *findings_.host;
   for (const Case& one : findings_.cases) {
-    if (!one.picture.kept) continue;
+    if (!one.facts.kept) continue;
     Definition kept = one.definitions.at({});
     kept.outdated_on = host;
-    if (one.picture.kept_from_dead) kept.runs = one.picture.interrupted;
+    if (one.facts.kept_from_dead) kept.runs = one.facts.interrupted;
     keep(one, std::move(kept));
   }
   tools_.controller.command(input::HostDead{host});
@@ -128,11 +129,11 @@ void Executor::next() {
 // After a failure, the other VMs of a host still get their turn.
 void Executor::step_ended(const Outcome& outcome) {
   const Case& one = findings_.cases[case_];
-  const std::string what = to_text(one.verdict.steps[step_], one.picture);
+  const std::string what = to_text(one.verdict.steps[step_], one.facts);
   if (outcome.ok())
-    say(one.picture.name + ": done: " + what);
+    say(one.facts.name + ": done: " + what);
   else
-    say(one.picture.name + ": FAILED to " + what + ": " + actors::clean(outcome.error().detail));
+    say(one.facts.name + ": FAILED to " + what + ": " + actors::clean(outcome.error().detail));
   if (outcome.ok()) note_new_host(one, one.verdict.steps[step_]);
   progress_->failed |= !outcome.ok();
   step_ = outcome.ok() ? step_ + 1 : one.verdict.steps.size();
@@ -153,7 +154,7 @@ void Executor::note_new_host(const Case& one, const Step& step) {
 
 void Executor::keep(const Case& one, Definition definition) {
   const auto put = tools_.definitions.put(one.vm, std::move(definition));
-  if (!put.ok()) say(one.picture.name + ": " + put.error().detail);
+  if (!put.ok()) say(one.facts.name + ": " + put.error().detail);
 }
 
 void Executor::take(const Case& one, const Step& step, const Done& done) {
@@ -186,7 +187,7 @@ void Executor::remove(const Case& one, const Step& step, const Done& done) {
   libvirt.look_up(step.host, one.vm, [=, &libvirt, &one, &step](const auto& before) {
     if (!before.ok()) return done(before.error());
     if (is_done(before)) return done(Unit{});
-    const Seen& seen = *std::ranges::find(one.picture.copies, step.host, &Seen::host);
+    const Copy& seen = *std::ranges::find(one.facts.copies, step.host, &Copy::host);
     if (before.value().domain_id != seen.domain_id && act != DomainAct::undefine)
       return done(Error{Errc::refused, "somebody has started the VM there again"});
     libvirt.act({step.host, one.vm, act}, acted);
@@ -239,7 +240,7 @@ void Executor::note(const actors::Change& change) {
   if (const auto host = tools_.pool().hosts.find({change.host}); host != tools_.pool().hosts.end())
     for (const auto& [vm, start] : host->second.starts)
       if (vm.text() == change.id && start.waits() && start.waits()->code == code)
-        say(findings_.cases[case_].picture.name + ": " + to_text(change.reason));
+        say(findings_.cases[case_].facts.name + ": " + to_text(change.reason));
   if (code == actors::ReasonCode::start_done) started_ = Unit{};
   if (code == actors::ReasonCode::not_started)
     started_ = Error{Errc::refused, change.reason.detail};

@@ -13,7 +13,7 @@ struct Progress {
 
 class Executor {
  public:
-  Executor(const Tools& tools, Surveyor& surveyor) : tools_(tools), surveyor_(surveyor) {}
+  Executor(const Tools& tools, FactCollector& surveyor) : tools_(tools), surveyor_(surveyor) {}
 
   bool busy() const { return progress_ != nullptr; }
   /// Wakes the hosts, looks again, and acts only if it finds the same. `progress` must stay valid
@@ -45,7 +45,7 @@ class Executor {
   void end(const std::string& failure = {});
 
   const Tools& tools_;
-  Surveyor& surveyor_;
+  FactCollector& surveyor_;
   Resumer resumer_{tools_};
   Question question_;
   Findings findings_;

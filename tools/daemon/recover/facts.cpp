@@ -19,13 +19,13 @@ bool is_dead(const Pool& pool, const HostId& host, const std::optional<HostId>& 
   return host == dead || (found != pool.hosts.end() && found->second.actor.record().is_dead());
 }
 
-class Facts {
+class Assessor {
  public:
-  Facts(const Tools& tools, const Question& question, const Findings& findings)
+  Assessor(const Tools& tools, const Question& question, const Findings& findings)
       : pool_(tools.pool()),
         definitions_(tools.definitions),
         question_(question),
-        dead_(findings.life.life == Life::dead ? question.host : std::nullopt),
+        dead_(findings.life.life == Liveness::dead ? question.host : std::nullopt),
         cluster_(tools.loop.now(), pool_) {
     if (!question.host || !pool_.hosts.contains(*question.host)) return;
     const actors::Host& host = pool_.hosts.at(*question.host);
@@ -36,11 +36,11 @@ class Facts {
   void judge(Case& one) {
     if (const Definition* kept = definitions_.find(one.vm)) add_kept(one, *kept);
     add_unasked(one);
-    for (Seen& copy : one.picture.copies)
+    for (Copy& copy : one.facts.copies)
       add_history(one, copy);
     add_migration(one);
-    Picture& vm = one.picture;
-    std::ranges::sort(vm.copies, {}, &Seen::host);
+    VmFacts& vm = one.facts;
+    std::ranges::sort(vm.copies, {}, &Copy::host);
     vm.name = actors::vm_word(name_of(one), one.vm);
     vm.work = work_on(pool_, one.vm, dead_);
     vm.leaving = was_left_behind(one.vm) ? std::nullopt : leaving_;
@@ -63,7 +63,7 @@ class Facts {
   }
 
   void add_kept(Case& one, const Definition& kept) const {
-    Picture& vm = one.picture;
+    VmFacts& vm = one.facts;
     one.definitions[{}] = kept;
     vm.kept = summary_of(kept);
     vm.kept_from = kept.host;
@@ -78,13 +78,12 @@ class Facts {
       const actors::Copy& copy = pool_.inventory.at(one.vm).on(id);
       if (host.actor.connected()) continue;
       if (is_dead(pool_, id, dead_)) {
-        if (!is_gone(copy.state)) one.picture.interrupted = true;
+        if (!is_gone(copy.state)) one.facts.interrupted = true;
       } else if (may_hide(pool_, host, one.vm) || (copy.is_shut_off() && !can_wake(host))) {
-        one.picture.silent = id;
-      } else if (copy.is_shut_off() &&
-                 std::ranges::count(one.picture.copies, id, &Seen::host) == 0) {
-        one.picture.copies.push_back({id});
-        if (one.picture.kept_from == id) one.definitions[id] = one.definitions.at({});
+        one.facts.silent = id;
+      } else if (copy.is_shut_off() && std::ranges::count(one.facts.copies, id, &Copy::host) == 0) {
+        one.facts.copies.push_back({id});
+        if (one.facts.kept_from == id) one.definitions[id] = one.definitions.at({});
       }
     }
   }
@@ -93,7 +92,7 @@ class Facts {
     return is_usable(host.actor.state()) && !host.actor.in_maintenance();
   }
 
-  void add_history(Case& one, Seen& seen) const {
+  void add_history(Case& one, Copy& seen) const {
     const actors::Copy& copy = pool_.inventory.at(one.vm).on(seen.host);
     const Definition* kept = definitions_.find(one.vm);
     const bool returned = kept && kept->outdated_on == seen.host && kept->host != seen.host;
@@ -101,7 +100,7 @@ class Facts {
     seen.saved |= is_gone(seen.state) && copy.saved && copy.saved != actors::SavedMemory::old_file;
     seen.in_maintenance =
         pool_.hosts.contains(seen.host) && pool_.hosts.at(seen.host).actor.in_maintenance();
-    if (copy.is_superseded()) one.picture.ran_elsewhere = true;
+    if (copy.is_superseded()) one.facts.ran_elsewhere = true;
     const auto read = one.definitions.find(seen.host);
     if (read == one.definitions.end()) return;
     if (kept && kept->host == seen.host) read->second.unmovable = kept->unmovable;
@@ -112,7 +111,7 @@ class Facts {
     using actors::ports::SavedStage;
     const auto& operation = pool_.inventory.at(one.vm).operation;
     if (!operation) return;
-    Picture& vm = one.picture;
+    VmFacts& vm = one.facts;
     const actors::Migration* migration = pool_.migration_of(one.vm);
     vm.stranded = migration && migration->broken();
     vm.ran_elsewhere |= operation->saved.ran_on || (migration && migration->evidence().ran_on);
@@ -134,13 +133,12 @@ class Facts {
   // The VM's last host comes first, because it has the VM's local files.
   std::optional<HostId> room_for(const Case& one) {
     if (question_.rooms.contains(one.vm)) return question_.rooms.at(one.vm);
-    const actors::HostView* last = view_of(one.picture.kept_from);
-    if (last && last->usable) return one.picture.kept_from;
+    const actors::HostView* last = view_of(one.facts.kept_from);
+    if (last && last->usable) return one.facts.kept_from;
     const auto needs = needs_of(one);
     if (!needs) return std::nullopt;
-    const auto is_off = [](const Seen& copy) { return is_gone(copy.state); };
-    const bool stays_off =
-        !one.picture.interrupted && std::ranges::all_of(one.picture.copies, is_off);
+    const auto is_off = [](const Copy& copy) { return is_gone(copy.state); };
+    const bool stays_off = !one.facts.interrupted && std::ranges::all_of(one.facts.copies, is_off);
     const actors::HostView* best = stays_off ? awake_host_for(*needs) : nullptr;
     if (!best) best = cluster_.place(*needs);
     return best ? std::optional{best->host->name()} : std::nullopt;
@@ -193,8 +191,8 @@ Work work_on(const Pool& pool, const VmId& vm, const std::optional<HostId>& dead
   return migration->repairs_itself() ? Work::repairs : Work::none;
 }
 
-HostPicture picture_of(const Tools& tools, const HostId& id,
-                       std::optional<actors::ports::Power> power) {
+HostFacts host_facts(const Tools& tools, const HostId& id,
+                     std::optional<actors::ports::Power> power) {
   const Pool& pool = tools.pool();
   if (!pool.hosts.contains(id)) return {.name = id.text, .wakes = true};  // a reload removed it
   const actors::Host& host = pool.hosts.at(id);
@@ -217,13 +215,13 @@ HostPicture picture_of(const Tools& tools, const HostId& id,
 
 // A host is not declared dead while another host may hide one of its VMs.
 void judge_all(const Tools& tools, const Question& question, Findings& findings) {
-  Facts facts{tools, question, findings};
+  Assessor facts{tools, question, findings};
   for (Case& one : findings.cases)
     facts.judge(one);
   const auto silent = std::ranges::find_if(
-      findings.cases, [](const Case& one) { return one.picture.silent.has_value(); });
-  if (findings.life.life != Life::dead || silent == findings.cases.end()) return;
-  findings = {findings.host, {Life::unclear, silent->verdict.why}};
+      findings.cases, [](const Case& one) { return one.facts.silent.has_value(); });
+  if (findings.life.life != Liveness::dead || silent == findings.cases.end()) return;
+  findings = {findings.host, {Liveness::unclear, silent->verdict.why}};
 }
 
 }  // namespace recover

@@ -14,14 +14,14 @@ constexpr auto kCheckDisks =
 
 std::string hosts_of(const Copies& copies) {
   std::string out;
-  for (const Seen* copy : copies)
+  for (const Copy* copy : copies)
     out += (out.empty() ? "" : " and ") + copy->host.text;
   return out;
 }
 
 class Judge {
  public:
-  Judge(const Picture& vm, const Options& options)
+  Judge(const VmFacts& vm, const Options& options)
       : vm_(vm), options_(options), plan_(vm, options) {}
 
   Verdict verdict() const {
@@ -34,7 +34,7 @@ class Judge {
           fmt::format("is paused on {}, and {} may have the rest of its memory. An I/O "
                       "error can cause this, so check the storage.",
                       hosts_of(complete_), hosts_of(senders_)));
-    if (std::ranges::any_of(complete_, &Seen::migrates))
+    if (std::ranges::any_of(complete_, &Copy::migrates))
       return plan_.refuse("is being migrated by you or another program. Wait for the end.");
     if (complete_.size() > 1) return runs_twice();
     if (complete_.size() == 1) return parts_.empty() ? runs_once() : runs_beside_parts();
@@ -60,14 +60,14 @@ class Judge {
       return plan_.refuse("is being repaired by nemuri. See nemuri tail.");
     if (vm_.work == Work::starts)
       return plan_.refuse("is being started by nemuri. See nemuri tail.");
-    if (std::ranges::count(all_, DomainState::shutting_down, &Seen::state) == 0) return {};
+    if (std::ranges::count(all_, DomainState::shutting_down, &Copy::state) == 0) return {};
     return plan_.refuse("is shutting down. Try again in a moment.");
   }
 
   // A paused copy has memory that is older than the disks.
   Verdict runs_twice() const {
     const Copies running = plan_.where(actors::ports::executes);
-    const Seen* kept = find_on(complete_, options_.keep);
+    const Copy* kept = find_on(complete_, options_.keep);
     if (kept && !executes(kept->state) && !running.empty())
       return plan_.refuse(
           "has run on {} while it was paused on {}. The old memory of the paused copy "
@@ -90,7 +90,7 @@ class Judge {
   }
 
   Verdict runs_once() const {
-    const Seen& copy = *complete_[0];
+    const Copy& copy = *complete_[0];
     const auto there =
         fmt::format("{} on {}", executes(copy.state) ? "runs" : "is paused", copy.host.text);
     if (all_.size() > 1)
@@ -105,8 +105,8 @@ class Judge {
 
   // Any host can falsely claim to run the VM. So two parts that fit are never destroyed unasked.
   Verdict runs_beside_parts() const {
-    const Seen& whole = *complete_[0];
-    const auto failed = [](const Seen* part) { return is_failed(part->state); };
+    const Copy& whole = *complete_[0];
+    const auto failed = [](const Copy* part) { return is_failed(part->state); };
     if (options_.keep == whole.host ||
         (!options_.keep && !is_pair() && std::ranges::all_of(parts_, failed)))
       return plan_.keep_only(
@@ -139,7 +139,7 @@ class Judge {
     if (parts_.size() > 2 || !is_pair())
       return give_up("has incomplete copies on " + hosts +
                      ", and nemuri cannot tell whether they belong together.");
-    const Seen &source = *senders_[0], &target = *parts_[parts_[0] == &source ? 1 : 0];
+    const Copy &source = *senders_[0], &target = *parts_[parts_[0] == &source ? 1 : 0];
     if (actors::runs_in_part(target.state)) return in_postcopy(source, target);
     return give_up(
         fmt::format("has left {}, but has not begun to run on {}. It may still arrive, "
@@ -147,7 +147,7 @@ class Judge {
                     source.host.text, target.host.text));
   }
 
-  Verdict in_postcopy(const Seen& source, const Seen& target) const {
+  Verdict in_postcopy(const Copy& source, const Copy& target) const {
     const auto move = fmt::format("migration from {} to {}", source.host.text, target.host.text);
     if (!actors::is_broken(source.state, target.state) && !vm_.stranded)
       return plan_.refuse("is in a {} that still works. Wait for the end.", move);
@@ -173,7 +173,7 @@ class Judge {
         what);
   }
 
-  const Picture& vm_;
+  const VmFacts& vm_;
   const Options& options_;
   Planner plan_;
   Copies all_ = plan_.where([](DomainState) { return true; });
@@ -183,7 +183,7 @@ class Judge {
 
 }  // namespace
 
-Verdict judge(const Picture& vm, const Options& options) {
+Verdict judge(const VmFacts& vm, const Options& options) {
   return Judge{vm, options}.verdict();
 }
 

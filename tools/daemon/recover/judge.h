@@ -22,7 +22,7 @@ struct Summary {
 };
 
 /// The VM's domain on one host.
-struct Seen {
+struct Copy {
   HostId host;
   DomainState state = DomainState::shut_off;
   std::int64_t domain_id = 0;
@@ -38,9 +38,9 @@ struct Seen {
 /// What the controller itself does with the VM now.
 enum class Work { none, migrates, repairs, starts };
 
-struct Picture {
+struct VmFacts {
   std::string name;  ///< as a word of a command
-  std::vector<Seen> copies{};
+  std::vector<Copy> copies{};
   std::optional<HostId> silent{};    ///< does not answer, and may have the VM
   std::optional<HostId> unlisted{};  ///< may have the VM, and conf.yaml no longer names it
   Work work = Work::none;
@@ -79,9 +79,9 @@ struct Verdict {
   bool refused = false;  ///< something is wrong, and `why` says what is missing to repair it
 };
 
-Verdict judge(const Picture& vm, const Options& options);
+Verdict judge(const VmFacts& vm, const Options& options);
 
-struct HostPicture {
+struct HostFacts {
   std::string name;
   bool connected = false;
   bool agent_reports = false;
@@ -91,16 +91,16 @@ struct HostPicture {
   std::optional<actors::ports::Power> power{};  ///< none: nemuri cannot read it
 };
 
-enum class Life { answers, sleeps, dead, unclear };
+enum class Liveness { answers, sleeps, dead, unclear };
 struct HostVerdict {
-  Life life = Life::unclear;
+  Liveness life = Liveness::unclear;
   std::string why;
 };
 
-HostVerdict judge(const HostPicture& host, const Options& options);
+HostVerdict judge(const HostFacts& host, const Options& options);
 
 // These are in words.cpp.
-std::string to_text(const Seen& copy);
-std::string to_text(const Step& step, const Picture& vm);
+std::string to_text(const Copy& copy);
+std::string to_text(const Step& step, const VmFacts& vm);
 
 }  // namespace recover

@@ -27,7 +27,7 @@ std::optional<std::string> tie_of(const actors::Vm& vm) {
 
 }  // namespace
 
-void Keeper::tick(reactor::Instant now, reactor::Duration wall, const actors::Pool& pool) {
+void DefinitionCache::tick(reactor::Instant now, reactor::Duration wall, const actors::Pool& pool) {
   if (now >= next_scan_) {
     next_scan_ = now + kScanEvery;
     find_due(now, pool);
@@ -42,7 +42,7 @@ void Keeper::tick(reactor::Instant now, reactor::Duration wall, const actors::Po
 }
 
 // The host that has the current definition, if that is clear. No other host may replace it.
-std::optional<HostId> Keeper::host_of(const VmId& id, const actors::VmEntry& vm) const {
+std::optional<HostId> DefinitionCache::host_of(const VmId& id, const actors::VmEntry& vm) const {
   if (vm.is_followed() || !is_settled(vm)) return std::nullopt;
   if (vm.runs()) return vm.home;
   std::vector<HostId> hosts;
@@ -55,7 +55,7 @@ std::optional<HostId> Keeper::host_of(const VmId& id, const actors::VmEntry& vm)
 }
 
 // While the VM's host is silent, a definition on another host proves nothing.
-void Keeper::find_due(reactor::Instant now, const actors::Pool& pool) {
+void DefinitionCache::find_due(reactor::Instant now, const actors::Pool& pool) {
   due_.clear();
   std::erase_if(reads_, [&](const auto& read) { return now >= read.second.again; });
   for (const auto& [id, vm] : pool.inventory.all()) {
@@ -72,7 +72,7 @@ void Keeper::find_due(reactor::Instant now, const actors::Pool& pool) {
   }
 }
 
-void Keeper::read(const HostId& host, const Wanted& wanted) {
+void DefinitionCache::read(const HostId& host, const Wanted& wanted) {
   hypervisor_.describe(host, wanted.vm, [this, host, wanted](const auto& read) {
     asked_.erase(host);
     auto next = read.ok() ? definition_of(wanted.vm, host, read.value()) : std::nullopt;
@@ -88,7 +88,7 @@ void Keeper::read(const HostId& host, const Wanted& wanted) {
 
 // A VM is deleted if its host answers, and no host has it. A lost VM has an operation. The
 // definitions of a removed host stay, because they may be the last ones.
-void Keeper::forget_deleted(reactor::Duration wall, const actors::Pool& pool) {
+void DefinitionCache::forget_deleted(reactor::Duration wall, const actors::Pool& pool) {
   std::vector<VmId> deleted, expired;
   for (const auto& [vm, kept] : definitions_.all()) {
     const bool is_known = pool.inventory.all().contains(vm) || pool.in_recovery.contains(vm);
@@ -107,7 +107,7 @@ void Keeper::forget_deleted(reactor::Duration wall, const actors::Pool& pool) {
     definitions_.drop(vm);
 }
 
-void Keeper::put(const VmId& vm, Definition definition) {
+void DefinitionCache::put(const VmId& vm, Definition definition) {
   const auto put = definitions_.put(vm, std::move(definition));
   if (!put.ok() && std::exchange(last_error_, put.error().detail) != put.error().detail)
     drivers::log::error("cannot keep a VM's definition for `nemuri recover`: {}", last_error_);

@@ -7,9 +7,9 @@
 
 namespace recover {
 
-class Keeper {
+class DefinitionCache {
  public:
-  Keeper(actors::ports::Hypervisor& hypervisor, Definitions& definitions)
+  DefinitionCache(actors::ports::Hypervisor& hypervisor, Definitions& definitions)
       : hypervisor_(hypervisor), definitions_(definitions) {}
 
   /// `wall`: the time since 1970.

@@ -4,12 +4,12 @@
 
 namespace recover {
 
-const Seen* find_on(const Copies& copies, const std::optional<HostId>& host) {
+const Copy* find_on(const Copies& copies, const std::optional<HostId>& host) {
   const auto found = std::ranges::find_if(copies, [&](auto* copy) { return copy->host == host; });
   return found == copies.end() ? nullptr : *found;
 }
 
-Verdict Planner::keep_only(const Seen& kept, Verdict out) const {
+Verdict Planner::keep_only(const Copy& kept, Verdict out) const {
   if (!kept.persistent && !kept.definition) return unread(kept);
   destroy_all_but(&kept, out);
   if (!kept.persistent) out.steps.push_back({Action::persist, kept.host, kept.host});
@@ -17,22 +17,22 @@ Verdict Planner::keep_only(const Seen& kept, Verdict out) const {
 }
 
 // The target goes first. libvirt on the source then knows that its migration has failed.
-void Planner::destroy_all_but(const Seen* kept, Verdict& out) const {
+void Planner::destroy_all_but(const Copy* kept, Verdict& out) const {
   for (const bool sends : {false, true})
-    for (const Seen* copy : all_)
+    for (const Copy* copy : all_)
       if (copy != kept && !is_gone(copy->state) && actors::has_switched(copy->state) == sends)
         out.steps.push_back(
             {is_part(copy->state) && !is_stopped(*copy) ? Action::destroy : Action::discard,
              copy->host});
 }
 
-bool Planner::is_stopped(const Seen& copy) {
+bool Planner::is_stopped(const Copy& copy) {
   return copy.state == DomainState::paused_migrating && !copy.migrates;
 }
 
 // A second copy must go in any case. But its definition stays, if snapshots would go with it.
-Verdict Planner::undefine_all_but(const Seen* kept, Verdict out) const {
-  for (const Seen* copy : all_) {
+Verdict Planner::undefine_all_but(const Copy* kept, Verdict out) const {
+  for (const Copy* copy : all_) {
     if (copy == kept || !copy->persistent) continue;
     if (copy->has_snapshots && (out.steps.empty() || !kept || !runs_here(kept->state)))
       return refuse(
@@ -44,7 +44,7 @@ Verdict Planner::undefine_all_but(const Seen* kept, Verdict out) const {
   return out;
 }
 
-Verdict Planner::unread(const Seen& copy) const {
+Verdict Planner::unread(const Copy& copy) const {
   return refuse(
       "has a definition on {0} that nemuri cannot read now. Type `nemuri wake {0}`, "
       "and try again.",
@@ -64,7 +64,7 @@ Copies Planner::candidates() const {
   if (options_.keep) return {find_on(all_, options_.keep)};
   if (senders_.size() == 1) return {senders_.front()};
   Copies out;
-  for (const Seen* copy : all_)
+  for (const Copy* copy : all_)
     if (!copy->old && (is_gone(copy->state) || copy->definition)) out.push_back(copy);
   std::stable_partition(out.begin(), out.end(),
                         [&](auto* copy) { return copy->host == vm_.kept_from; });
@@ -77,7 +77,7 @@ bool Planner::agree(const Copies& copies) const {
   const bool with_kept = vm_.kept_from_dead && !options_.keep && senders_.empty();
   if (copies.size() + (with_kept ? 1 : 0) < 2) return true;
   const auto& first = with_kept ? vm_.kept : copies[0]->definition;
-  return std::ranges::all_of(copies, [&](const Seen* copy) {
+  return std::ranges::all_of(copies, [&](const Copy* copy) {
     return first && copy->definition && copy->definition->disks == first->disks && !copy->saved;
   });
 }
@@ -91,7 +91,7 @@ Verdict Planner::settle(Verdict out, bool starts) const {
         "disks. Add --keep HOST.{}",
         vm_.kept_from_dead ? " For the one of the dead host, add --on HOST." : "");
   const bool from_dead = vm_.kept_from_dead && !options_.keep && senders_.empty();
-  const Seen* best = current.empty() || from_dead ? nullptr : current[0];
+  const Copy* best = current.empty() || from_dead ? nullptr : current[0];
   destroy_all_but(nullptr, out);
   const bool stays = best && best->host == options_.on.value_or(best->host) &&
                      best->host != vm_.leaving && !(starts && best->in_maintenance);
@@ -103,7 +103,7 @@ Verdict Planner::settle(Verdict out, bool starts) const {
                  std::move(out), starts);
 }
 
-Verdict Planner::use_own(const Seen& best, Verdict out, bool starts) const {
+Verdict Planner::use_own(const Copy& best, Verdict out, bool starts) const {
   const std::string& host = best.host.text;
   if (best.saved)
     out.why += fmt::format(" {} has its definition and saved memory; see nemuri status.", host);
@@ -115,7 +115,7 @@ Verdict Planner::use_own(const Seen& best, Verdict out, bool starts) const {
   return out;
 }
 
-std::optional<Verdict> Planner::why_not_new(const Seen* best,
+std::optional<Verdict> Planner::why_not_new(const Copy* best,
                                             const std::optional<HostId>& to) const {
   const auto& definition = best ? best->definition : vm_.kept;
   const HostId& from = best ? best->host : vm_.kept_from;
@@ -138,7 +138,7 @@ std::optional<Verdict> Planner::why_not_new(const Seen* best,
 
 // A VM starts only when its other definitions are gone. But a VM that stays off gets its new
 // definition first, if it can, so that a failure loses nothing.
-Verdict Planner::use_new(const Seen* best, const std::optional<HostId>& to, Verdict out,
+Verdict Planner::use_new(const Copy* best, const std::optional<HostId>& to, Verdict out,
                          bool starts) const {
   if (const auto no = why_not_new(best, to)) return *no;
   const Step step{starts ? Action::create : Action::define, *to, best ? best->host : HostId{}};

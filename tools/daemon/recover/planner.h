@@ -7,18 +7,18 @@
 
 namespace recover {
 
-using Copies = std::vector<const Seen*>;
+using Copies = std::vector<const Copy*>;
 
 /// Null: none of the copies is on this host.
-const Seen* find_on(const Copies& copies, const std::optional<HostId>& host);
+const Copy* find_on(const Copies& copies, const std::optional<HostId>& host);
 
 class Planner {
  public:
-  Planner(const Picture& vm, const Options& options) : vm_(vm), options_(options) {}
+  Planner(const VmFacts& vm, const Options& options) : vm_(vm), options_(options) {}
 
   Copies where(bool (*is_so)(DomainState)) const {
     Copies out;
-    for (const Seen& copy : vm_.copies)
+    for (const Copy& copy : vm_.copies)
       if (is_so(copy.state)) out.push_back(&copy);
     return out;
   }
@@ -33,28 +33,28 @@ class Planner {
   }
 
   /// Removes all other copies and definitions.
-  Verdict keep_only(const Seen& kept, Verdict out) const;
+  Verdict keep_only(const Copy& kept, Verdict out) const;
   /// Destroys all copies, and starts the VM from its current definition.
   Verdict boot(Verdict out) const;
   Verdict runs_nowhere() const;
 
  private:
-  void destroy_all_but(const Seen* kept, Verdict& out) const;
-  static bool is_stopped(const Seen& copy);
-  Verdict undefine_all_but(const Seen* kept, Verdict out) const;
-  Verdict unread(const Seen& copy) const;
+  void destroy_all_but(const Copy* kept, Verdict& out) const;
+  static bool is_stopped(const Copy& copy);
+  Verdict undefine_all_but(const Copy* kept, Verdict out) const;
+  Verdict unread(const Copy& copy) const;
   /// The definitions that may be the current one. Those of a migration's source come first.
   Copies candidates() const;
   /// True if it does not matter which of these definitions stays.
   bool agree(const Copies& copies) const;
   Verdict settle(Verdict out, bool starts) const;
-  Verdict use_own(const Seen& best, Verdict out, bool starts) const;
+  Verdict use_own(const Copy& best, Verdict out, bool starts) const;
   /// `best`: null for the definition that nemuri keeps.
-  std::optional<Verdict> why_not_new(const Seen* best, const std::optional<HostId>& to) const;
-  Verdict use_new(const Seen* best, const std::optional<HostId>& to, Verdict out,
+  std::optional<Verdict> why_not_new(const Copy* best, const std::optional<HostId>& to) const;
+  Verdict use_new(const Copy* best, const std::optional<HostId>& to, Verdict out,
                   bool starts) const;
 
-  const Picture& vm_;
+  const VmFacts& vm_;
   const Options& options_;
   Copies all_ = where([](DomainState) { return true; });
   Copies senders_ = where(actors::has_switched);

@@ -21,11 +21,11 @@ constexpr std::size_t kMaxJobs = 16;
 constexpr const char* kTooOld = "this plan is too old; try again";
 
 api::VmRepair plan_of(const Case& one) {
-  api::VmRepair out{one.vm, one.picture.name, one.verdict.why, one.verdict.refused};
-  for (const Seen& copy : one.picture.copies)
+  api::VmRepair out{one.vm, one.facts.name, one.verdict.why, one.verdict.refused};
+  for (const Copy& copy : one.facts.copies)
     out.copies.push_back({copy.host, copy.state, to_text(copy)});
   for (const Step& step : one.verdict.steps)
-    out.steps.push_back(to_text(step, one.picture));
+    out.steps.push_back(to_text(step, one.facts));
   return out;
 }
 
@@ -37,7 +37,8 @@ bool acts(const Findings& findings) {
 std::string about_host(const Findings& findings, bool has_cases) {
   if (findings.declares_dead)
     return findings.life.why + " nemuri will count it as dead, and no longer wake it.";
-  if (has_cases || findings.life.life == Life::sleeps || findings.life.life == Life::unclear)
+  if (has_cases || findings.life.life == Liveness::sleeps ||
+      findings.life.life == Liveness::unclear)
     return findings.life.why;
   return findings.life.why + " None of its VMs needs a recovery.";
 }
@@ -46,7 +47,7 @@ std::string about_host(const Findings& findings, bool has_cases) {
 api::RepairPlan plan_of(std::int64_t id, const Findings& findings) {
   api::RepairPlan out{.id = std::to_string(id),
                       .acts = acts(findings),
-                      .refused = findings.host && findings.life.life == Life::unclear};
+                      .refused = findings.host && findings.life.life == Liveness::unclear};
   for (const Case& one : findings.cases) {
     out.refused |= one.verdict.refused;
     if (!findings.host || one.verdict.refused || !one.verdict.steps.empty())

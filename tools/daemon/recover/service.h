@@ -32,8 +32,8 @@ class Service {
 
   Definitions definitions_;
   Tools tools_;
-  Keeper keeper_{tools_.ports.hypervisor, definitions_};
-  Surveyor surveyor_{tools_};
+  DefinitionCache keeper_{tools_.ports.hypervisor, definitions_};
+  FactCollector surveyor_{tools_};
   Executor executor_{tools_, surveyor_};
   std::map<std::int64_t, Job> jobs_;
   std::int64_t last_job_ = 0;

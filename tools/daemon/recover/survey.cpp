@@ -30,10 +30,10 @@ reactor::Result<VmId> vm_called(const Tools& tools, const std::string& name) {
   return Error{Errc::refused, "no host or VM is called " + actors::in_quotes(name)};
 }
 
-std::set<VmId> vms_of(const Tools& tools, const HostId& host, Life life) {
+std::set<VmId> vms_of(const Tools& tools, const HostId& host, Liveness life) {
   const actors::Pool& pool = tools.pool();
   std::set<VmId> out = pool.hosts.at(host).copies->all;
-  if (life != Life::dead) return out;
+  if (life != Liveness::dead) return out;
   for (const auto& [id, kept] : tools.definitions.all())
     if (kept.host == host && !kept.gone_at) out.insert(id);
   for (const auto& [id, vm] : pool.inventory.all())
@@ -60,21 +60,22 @@ reactor::Result<Question> question_about(const Tools& tools, const std::string& 
   return Question{{}, vm.value(), options};
 }
 
-void Surveyor::look(Question question, Done done) {
+void FactCollector::look(Question question, Done done) {
   const At look = looks_.insert(looks_.end(), {std::move(question), std::move(done)});
   const auto& host = look->findings.host = look->question.host;
   if (!host) return tools_.loop.post([this, look] { begin(look); });
   tools_.ports.wake.read(*host, [this, look](const auto& read) {
     const auto power = read.ok() ? std::optional{read.value()} : std::nullopt;
-    const HostPicture picture = picture_of(tools_, *look->question.host, power);
+    const HostFacts facts = host_facts(tools_, *look->question.host, power);
     Findings& out = look->findings;
-    out.life = judge(picture, look->question.options);
-    out.declares_dead = out.life.life == Life::dead && !picture.known_dead;
-    out.life.life == Life::dead || out.life.life == Life::answers ? begin(look) : finish(look);
+    out.life = judge(facts, look->question.options);
+    out.declares_dead = out.life.life == Liveness::dead && !facts.known_dead;
+    out.life.life == Liveness::dead || out.life.life == Liveness::answers ? begin(look)
+                                                                          : finish(look);
   });
 }
 
-void Surveyor::begin(At look) {
+void FactCollector::begin(At look) {
   const Question& question = look->question;
   Findings& out = look->findings;
   for (const VmId& vm :
@@ -88,7 +89,7 @@ void Surveyor::begin(At look) {
 }
 
 // One call at a time, so that a host with many VMs does not fill the queue of libvirt's driver.
-void Surveyor::ask_next(At look) {
+void FactCollector::ask_next(At look) {
   while (!look->left.empty() && !tools_.pool().connected(look->left.back().second))
     look->left.pop_back();
   if (look->left.empty()) return finish(look);
@@ -97,21 +98,21 @@ void Surveyor::ask_next(At look) {
   look->left.pop_back();
   tools_.ports.hypervisor.look_up(host, one.vm, [this, look, &one, host](const auto& status) {
     if (status.ok()) return take(look, one, host, status.value());
-    one.picture.silent = host;
+    one.facts.silent = host;
     ask_next(look);
   });
 }
 
 // Calls about the target of a broken migration can hang (libvirt.md §3), so it is not described.
-void Surveyor::take(At look, Case& one, const HostId& host, const DomainStatus& status) {
+void FactCollector::take(At look, Case& one, const HostId& host, const DomainStatus& status) {
   if (status.state == DomainState::absent) return ask_next(look);
   const bool migrates = status.job == actors::ports::Job::migration;
-  one.picture.copies.push_back({host, status.state, status.domain_id, migrates});
-  one.picture.copies.back().saved = status.has_memory == true;
+  one.facts.copies.push_back({host, status.state, status.domain_id, migrates});
+  one.facts.copies.back().saved = status.has_memory == true;
   if (migrates && !actors::has_switched(status.state)) return ask_next(look);
   tools_.ports.hypervisor.describe(host, one.vm, [this, look, &one, host](const auto& read) {
     if (auto known = read.ok() ? definition_of(one.vm, host, read.value()) : std::nullopt) {
-      Seen& copy = one.picture.copies.back();
+      Copy& copy = one.facts.copies.back();
       copy.persistent = read.value().persistent;
       copy.has_snapshots = std::ssize(read.value().snapshots) > (known->autostart ? 1 : 0);
       one.definitions[host] = *std::move(known);
@@ -120,7 +121,7 @@ void Surveyor::take(At look, Case& one, const HostId& host, const DomainStatus& 
   });
 }
 
-void Surveyor::finish(At look) {
+void FactCollector::finish(At look) {
   Look ended = std::move(*look);
   looks_.erase(look);
   judge_all(tools_, ended.question, ended.findings);

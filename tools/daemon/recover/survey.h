@@ -26,7 +26,7 @@ struct Question {
 
 struct Case {
   VmId vm;
-  Picture picture{};
+  VmFacts facts{};
   std::map<HostId, Definition> definitions{};  ///< the empty host has the one that nemuri keeps
   Verdict verdict{};
 };
@@ -44,10 +44,10 @@ reactor::Result<Question> question_about(const Tools& tools, const std::string& 
 /// `dead`: a host that is about to be declared dead.
 Work work_on(const actors::Pool& pool, const VmId& vm, const std::optional<HostId>& dead);
 
-class Surveyor {
+class FactCollector {
  public:
   using Done = std::function<void(Findings)>;
-  explicit Surveyor(const Tools& tools) : tools_(tools) {}
+  explicit FactCollector(const Tools& tools) : tools_(tools) {}
 
   /// `done` runs once, and never from inside this call.
   void look(Question question, Done done);
@@ -71,8 +71,8 @@ class Surveyor {
 };
 
 // These are in facts.cpp.
-HostPicture picture_of(const Tools& tools, const HostId& id,
-                       std::optional<actors::ports::Power> power);
+HostFacts host_facts(const Tools& tools, const HostId& id,
+                     std::optional<actors::ports::Power> power);
 /// Adds what the controller knows to what the hosts have answered, and judges each VM.
 void judge_all(const Tools& tools, const Question& question, Findings& findings);
 

@@ -9,7 +9,7 @@ namespace recover {
 
 namespace {
 
-const char* state_in_words(const Seen& copy) {
+const char* state_in_words(const Copy& copy) {
   using enum DomainState;
   switch (copy.state) {
     case running:
@@ -28,14 +28,14 @@ const char* state_in_words(const Seen& copy) {
   return copy.old ? "shut off, outdated definition" : "shut off";
 }
 
-const Seen* copy_on(const Picture& vm, const HostId& host) {
-  const auto found = std::ranges::find(vm.copies, host, &Seen::host);
+const Copy* copy_on(const VmFacts& vm, const HostId& host) {
+  const auto found = std::ranges::find(vm.copies, host, &Copy::host);
   return found == vm.copies.end() ? nullptr : &*found;
 }
 
 // The operator must see the disks, because a host may have lied about them.
-std::string with_definition(const Step& step, const Picture& vm) {
-  const Seen* copy = copy_on(vm, step.from);
+std::string with_definition(const Step& step, const VmFacts& vm) {
+  const Copy* copy = copy_on(vm, step.from);
   const Summary definition = (copy ? copy->definition : vm.kept).value_or(Summary{});
   const HostId& from = copy ? copy->host : vm.kept_from;
   const bool warns = !definition.tie.empty() && from != step.host;
@@ -43,20 +43,20 @@ std::string with_definition(const Step& step, const Picture& vm) {
                      warns ? "; note that it " + definition.tie : "");
 }
 
-std::string undefine_in_words(const Step& step, const Picture& vm) {
-  const Seen* copy = copy_on(vm, step.host);
+std::string undefine_in_words(const Step& step, const VmFacts& vm) {
+  const Copy* copy = copy_on(vm, step.host);
   return fmt::format("remove its definition{} on {}{}", copy->saved ? " and saved memory" : "",
                      step.host.text, is_part(copy->state) ? ", if there is one" : "");
 }
 
 }  // namespace
 
-std::string to_text(const Seen& copy) {
+std::string to_text(const Copy& copy) {
   return fmt::format("{}{}{}", state_in_words(copy), copy.saved ? ", saved memory" : "",
                      copy.definition ? " (disks: " + copy.definition->disks + ")" : "");
 }
 
-std::string to_text(const Step& step, const Picture& vm) {
+std::string to_text(const Step& step, const VmFacts& vm) {
   const std::string& host = step.host.text;
   switch (step.action) {
     case Action::resume: return "resume the migration from " + step.from.text + " to " + host;
