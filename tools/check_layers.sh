@@ -37,7 +37,8 @@ room messages history inventory
 room vm
 room host history messages
 room migration inventory
-below='history inventory messages vm host migration'
+room repair inventory messages
+below='history inventory messages vm host migration repair'
 room pool "$below"
 room policy "$below" pool
 room reconciler "$below" pool policy

@@ -3,6 +3,7 @@
 
 #include "actors/api/protocol.h"
 #include "actors/messages/change.h"
+#include "actors/messages/repair_plan.h"
 #include "actors/ports/facts.h"
 
 namespace actors::api {
@@ -20,42 +21,6 @@ struct TailLine : Change {
   }
 };
 
-struct FoundCopy {
-  HostId host{};
-  ports::DomainState state{};
-  std::string text{};  ///< the state and the disks, for people
-  static void fields(auto& archive, auto& self) {
-    archive("host", self.host)("state", self.state)("text", self.text);
-  }
-};
-
-struct VmRepair {
-  VmId id{};
-  std::string name{};
-  std::string why{};     ///< what nemuri has concluded
-  bool refused = false;  ///< nemuri is not sure enough to repair the VM
-  std::vector<FoundCopy> copies{};
-  std::vector<std::string> steps{};  ///< what nemuri would do
-  static void fields(auto& archive, auto& self) {
-    archive("id", self.id)("name", self.name)("why", self.why)("refused", self.refused);
-    archive("copies", self.copies)("steps", self.steps);
-  }
-};
-
-/// The output of `nemuri recover --json`.
-struct RepairPlan {
-  static constexpr auto kKind = "plan"sv;
-  std::string id{};                   ///< for the request `repair`
-  std::optional<std::string> host{};  ///< what nemuri has concluded about the host
-  std::vector<VmRepair> vms{};
-  bool acts = false;     ///< there is something to confirm
-  bool refused = false;  ///< something stays broken
-  static void fields(auto& archive, auto& self) {
-    archive("id", self.id)("host", self.host)("vms", self.vms)("acts", self.acts);
-    archive("refused", self.refused);
-  }
-};
-
 /// The answer to every command, and the output of `nemuri place --json`. A command has succeeded
 /// when there is neither `operation` nor `error`.
 struct Progress {
@@ -67,7 +32,7 @@ struct Progress {
   std::optional<HostId> host{};          ///< the host on which the VM runs or will run
   std::vector<TailLine> changes{};       ///< its lines of the tail since the last answer
   std::vector<std::string> messages{};   ///< for people, since the last answer
-  std::vector<std::string> waits_for{};  ///< all that the command waits for now
+  std::vector<std::string> waits_for{};  ///< what keeps the command from being done
   std::optional<RepairPlan> plan{};      ///< the result of `recover`
   static void fields(auto& archive, auto& self) {
     archive("operation", self.operation)("error", self.error)("id", self.vm)("host", self.host);

@@ -100,18 +100,6 @@ struct Migrate : Command {
   }
 };
 
-/// What an operator knows about a broken VM or host. These are the options of `nemuri recover`.
-struct RepairOptions {
-  std::optional<HostId> keep{};  ///< has the right copy or definition
-  std::optional<HostId> on{};    ///< gets a VM that runs nowhere
-  bool give_up = false;          ///< drop the VM's memory
-  bool host_is_off = false;      ///< the operator has cut the host's power
-  static void fields(auto& archive, auto& self) {
-    archive("keep", self.keep)("on", self.on)("give_up", self.give_up);
-    archive("host_is_off", self.host_is_off);
-  }
-};
-
 /// Plans the repair of a VM or host. Changes nothing. Done when the plan is there, so set `wait`.
 struct Recover : Command {
   static constexpr auto kKind = "recover"sv;
@@ -126,7 +114,7 @@ struct Recover : Command {
 /// Confirms a plan of `recover`. Done after its last step.
 struct Repair : Command {
   static constexpr auto kKind = "repair"sv;
-  std::string plan{};  ///< its id
+  RepairPlan plan{};  ///< as `recover` gave it; nemuri refuses a plan that it would no longer make
   static void fields(auto& archive, auto& self) {
     Command::fields(archive, self);
     archive("plan", self.plan);

@@ -220,7 +220,14 @@ ROW(foreign_job_running, "left alone while you or another program saves, copies 
 ROW(broken_by_owner,
     "a migration that nemuri did not start broke, so the VM does not run; to repair it, type "
     "`nemuri recover {vm}`"),
-ROW(in_recovery, "left alone while `nemuri recover` works on it"),
+ROW(in_repair, "left alone while `nemuri recover` works on it"),
+ROW(repair_continued, "continues the `nemuri recover` that an earlier controller began"),
+ROW(repair_waits, "`nemuri recover` waits until {detail}"),
+ROW(repair_step_done, "done: {detail}"),
+ROW(repair_step_failed, "FAILED to {detail}"),
+ROW(repair_done, "`nemuri recover` is done"),
+ROW(repair_failed, "`nemuri recover` has failed: {detail}"),
+ROW(resume_asked, "an operator has told nemuri to resume the migration"),
 ROW(declared_dead,
     "counts as dead, so its VMs may start elsewhere; it stays in maintenance; if it returns, type "
     "`nemuri recover {about}`"),

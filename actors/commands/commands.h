@@ -43,6 +43,11 @@ Decision accept(const Context& context, const api::Start& request);
 Decision accept(const Context& context, const api::Stop& request);
 Decision accept(const Context& context, const api::Migrate& request);
 
+// These are in recover.cpp. Controller::plan_repair() answers the question.
+reactor::Result<RepairQuestion> question_of(const Pool& pool, const ports::Definitions& kept,
+                                            const api::Recover& request);
+Decision accept(const Context& context, const api::Repair& request);
+
 // These are in hosts.cpp.
 Decision accept(const Context& context, const api::Maintenance& request);
 Decision accept(const Context& context, const api::Sleep& request);

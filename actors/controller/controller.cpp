@@ -50,7 +50,11 @@ Controller::Controller(reactor::Scheduler& loop, Ports ports, ControllerSetup se
       ports_(ports),
       setup_(std::move(setup)),
       reconciler_(setup_.settings, setup_.policies),
-      journal_(std::to_string(setup_.wall_clock().count()), setup_.version) {
+      journal_(std::to_string(setup_.wall_clock().count()), setup_.version),
+      collector_(ports.hypervisor, ports.wake, [this] {
+        return repair::Knowledge{loop_.now(), reconciler_.pool(), definitions()};
+      }) {
+  if (ports.definitions) cache_.emplace(ports.hypervisor, *ports.definitions);
   keep_state(EntryKind::start);
 }
 
@@ -195,6 +199,8 @@ void Controller::keep_definition(const VmId& vm, std::string xml) {
 void Controller::tick() {
   if (loop_.now() >= next_clock_) set_clock();
   if (leading_ && inbox_.empty()) save_histories();
+  if (cache_ && reconciler_.leads())
+    cache_->tick(loop_.now(), setup_.wall_clock(), reconciler_.pool());
   put(input::Ticked{});
 }
 
@@ -246,6 +252,9 @@ void Controller::leading(ports::Leadership lead) {
       event.pause = tables::pause(saved_[Table::pool]["pause"], loop_.now(), since_1970());
     event.histories = tables::histories(saved_[Table::histories]);
     event.holds = tables::holds(saved_[Table::holds], loop_.now(), since_1970());
+    event.repair = tables::saved_repair(saved_[Table::pool], since_1970());
+  } else {
+    carry_out(effect::SaveRepair{});
   }
   for (auto& [vm, text] : saved_[Table::histories])
     text = std::string{};  // only the keys are needed from now on
@@ -271,9 +280,6 @@ void Controller::carry(const Effect& effect) {
       [&](const effect::Migrate& it) { ports_.migrator().migrate(it.call, reporter(it)); },
       [&](const effect::ResumePostcopy& it) { hypervisor.resume_postcopy(it.call, reporter(it)); },
       [&](const effect::Cordon& it) { ports_.cloud->cordon(it.host, it.on, reporter(it)); },
-      [&](const effect::Create& it) {
-        hypervisor.start(it.host, definitions_[it.vm], ports::Definition::add, reporter(it));
-      },
       [&](const effect::Probe& it) {
         ports_.commands.give(it.host, it.command, [](const auto&) {});
       },
@@ -420,6 +426,47 @@ void Controller::carry_out(const effect::SendAlert& effect) {
                reporter(effect));
 }
 
+void Controller::carry_out(const effect::Create& effect) {
+  const auto& repair = reconciler_.pool().repair;
+  if (repair && repair->does(RepairAction::create, effect.vm))
+    return cache_->use(*repair->current(), effect.host, ports::Definition::add, reporter(effect));
+  ports_.hypervisor.start(effect.host, definitions_[effect.vm], ports::Definition::add,
+                          reporter(effect));
+}
+
+// The repair does not change while it waits for the result of an effect.
+void Controller::carry_out(const effect::CheckRepair& effect) {
+  const RepairPlan& confirmed = reconciler_.pool().repair.value().saved().plan;
+  repair::Findings again{confirmed.question};
+  for (const VmRepair& vm : confirmed.vms)
+    for (const RepairStep& step : vm.steps)
+      if (step.defines()) again.rooms[vm.id] = step.host;
+  collector_.look(std::move(again), [this, confirmed, done = reporter(effect)](
+                                        const auto& plan, const auto& findings) {
+    if (repair::does_the_same(plan, confirmed)) return done(cache_->prepare(findings));
+    done(Error{Errc::refused, "something has changed since nemuri showed its plan; try again"});
+  });
+}
+
+void Controller::carry_out(const effect::RepairCall& effect) {
+  const auto done = reporter(effect);
+  const auto act = [&](ports::DomainAct what) {
+    ports_.hypervisor.act({effect.host, effect.vm, what}, done);
+  };
+  if (effect.action == RepairAction::destroy) return act(ports::DomainAct::destroy);
+  if (effect.action == RepairAction::discard) return act(ports::DomainAct::discard);
+  if (effect.action == RepairAction::undefine) return act(ports::DomainAct::undefine);
+  if (effect.action == RepairAction::autostart)
+    return ports_.hypervisor.restore_snapshots(
+        effect.host, effect.vm, {{ports::SnapshotKind::autostart, "flag", {}}}, done);
+  cache_->use(*reconciler_.pool().repair.value().current(), effect.host, ports::Definition::only,
+              done);
+}
+
+void Controller::carry_out(const effect::SaveRepair& /*effect*/) {
+  save(tables::save_repair(saved_[Table::pool], reconciler_.pool().repair, since_1970()));
+}
+
 ports::Done<Unit> Controller::reporter(const Effect& effect) {
   return [this, effect](const Result<Unit>& result) { report(effect, failure_of(result)); };
 }
@@ -452,6 +499,9 @@ void Controller::report(const Effect& effect, const std::optional<input::Failure
     put(input::WakeDone{wake->host, wake->attempt, failure});
   } else if (const auto* cordon = std::get_if<effect::Cordon>(&effect)) {
     put(input::CordonDone{cordon->host, failure});
+  } else if (std::holds_alternative<effect::CheckRepair>(effect) ||
+             std::holds_alternative<effect::RepairCall>(effect)) {
+    put(input::RepairCallDone{failure});
   } else if (std::holds_alternative<effect::SendAlert>(effect)) {
     put(input::AlertDone{failure});
   } else if (const auto* command = std::get_if<effect::SendCommand>(&effect); command && failure) {

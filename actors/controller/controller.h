@@ -9,6 +9,8 @@
 #include <list>
 #include <map>
 
+#include "actors/controller/definition_cache.h"
+#include "actors/controller/fact_collector.h"
 #include "actors/controller/journal.h"
 #include "reactor/scheduler.h"
 
@@ -20,6 +22,8 @@ struct Ports {
   ports::AgentCommands& commands;
   ports::Store& store;
   ports::Cloud* cloud = nullptr;  ///< for Settings::manager
+  ports::Definitions* definitions =
+      nullptr;  ///< null: no definitions are kept, and nothing is repaired
 
   ports::Migrator& migrator() const {
     if (cloud) return *cloud;
@@ -58,6 +62,11 @@ class Controller final : public ports::HypervisorListener, public ports::StoreLi
   void commands(std::vector<Input> inputs);
   /// Keeps the XML for the input::CreateAsked that follows.
   void keep_definition(const VmId& vm, std::string xml);
+  /// Makes a plan for `nemuri recover`. This and definitions() need Ports::definitions.
+  void plan_repair(const RepairQuestion& question, repair::FactCollector::Done done) {
+    collector_.look({question}, std::move(done));
+  }
+  const ports::Definitions& definitions() const { return *ports_.definitions; }
   /// Starts no new migration and no sleep from now on; running migrations continue.
   void wind_down();
 
@@ -109,6 +118,10 @@ class Controller final : public ports::HypervisorListener, public ports::StoreLi
   void carry_out(const effect::RestartVm& effect);
   void carry_out(const effect::SendCommand& effect);
   void carry_out(const effect::SendAlert& effect);
+  void carry_out(const effect::Create& effect);
+  void carry_out(const effect::CheckRepair& effect);
+  void carry_out(const effect::RepairCall& effect);
+  void carry_out(const effect::SaveRepair& effect);
   ports::Done<reactor::Unit> reporter(const Effect& effect);
   void report(const Effect& effect, const std::optional<input::Failure>& failure);
 
@@ -125,6 +138,8 @@ class Controller final : public ports::HypervisorListener, public ports::StoreLi
   ControllerSetup setup_;
   Reconciler reconciler_;
   Journal journal_;
+  std::optional<repair::DefinitionCache> cache_;
+  repair::FactCollector collector_;
   std::vector<Input> inbox_;
   std::map<VmId, std::string> definitions_;  ///< XML of the VMs to create
   /// The running Hypervisor::look_up() calls. The value is true if the call must be repeated.

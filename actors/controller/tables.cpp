@@ -48,6 +48,20 @@ Writes save_pause(const input::PauseAsked& pause, Duration ahead) {
   return {{Table::pool, "pause", text}};
 }
 
+std::optional<SavedRepair> saved_repair(const Rows& pool, Duration ahead) {
+  SavedRepair out;
+  if (!pool.contains("repair") || !from_json_text(pool.at("repair"), out)) return std::nullopt;
+  out.until -= ahead;
+  return out;
+}
+
+Writes save_repair(const Rows& pool, const std::optional<Repair>& repair, Duration ahead) {
+  if (!repair) return pool.contains("repair") ? Writes{{Table::pool, "repair"}} : Writes{};
+  SavedRepair saved = repair->saved();
+  saved.until += ahead;
+  return {{Table::pool, "repair", json_text(saved)}};
+}
+
 Writes save_migration(const SavedMigration& move, const std::string& xml) {
   const std::string vm = move.vm.text();
   return {{Table::definitions, vm, xml}, {Table::migrations, vm, json_text(move)}};

@@ -19,6 +19,9 @@ LoadHistories histories(const ports::Rows& rows);
 input::Holds holds(const ports::Rows& rows, reactor::Instant now, Duration ahead);
 
 input::PauseAsked pause(const std::string& text, reactor::Instant now, Duration ahead);
+std::optional<SavedRepair> saved_repair(const ports::Rows& pool, Duration ahead);
+ports::Writes save_repair(const ports::Rows& pool, const std::optional<Repair>& repair,
+                          Duration ahead);
 ports::Writes save_pause(const input::PauseAsked& pause, Duration ahead);
 
 ports::Writes save_migration(const ports::SavedMigration& move, const std::string& xml);

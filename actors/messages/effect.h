@@ -4,6 +4,7 @@
 
 #include "actors/messages/change.h"
 #include "actors/messages/host_record.h"
+#include "actors/messages/repair_plan.h"
 #include "actors/ports/agent_commands.h"
 #include "actors/ports/hypervisor.h"
 #include "actors/ports/store.h"
@@ -68,11 +69,11 @@ struct ReadStatus : OfDomain {
   static constexpr bool kConsequences = false;
 };
 
-/// Asks these hosts for the VM of a migration.
+/// Asks these hosts for a VM.
 struct Search {
   static constexpr auto kKind = "search"sv;
   static constexpr bool kConsequences = false;
-  MigrationId migration;
+  std::optional<MigrationId> migration;  ///< none: the repair asks
   VmId vm;
   std::vector<HostId> hosts;
   static void fields(auto& archive, auto& self) {
@@ -145,10 +146,35 @@ struct RestartVm : OfDomain {
   static constexpr bool kConsequences = true;
 };
 
-/// Defines and starts the VM of an input::CreateAsked.
+/// Defines and starts the VM of an input::CreateAsked, or of the repair.
 struct Create : OfDomain {
   static constexpr auto kKind = "create"sv;
   static constexpr bool kConsequences = true;
+};
+
+/// Plans the repair again. If the plan is the same, saves the definitions that its steps need.
+struct CheckRepair {
+  static constexpr auto kKind = "check_repair"sv;
+  static constexpr bool kConsequences = true;
+  static void fields(auto&, auto&) {}
+};
+
+/// A step of the repair that is one call of libvirt.
+struct RepairCall : OfDomain {
+  static constexpr auto kKind = "repair_call"sv;
+  static constexpr bool kConsequences = true;
+  RepairAction action{};
+  static void fields(auto& archive, auto& self) {
+    OfDomain::fields(archive, self);
+    archive("action", self.action);
+  }
+};
+
+/// Saves what is left of the repair for the next controller.
+struct SaveRepair {
+  static constexpr auto kKind = "save_repair"sv;
+  static constexpr bool kConsequences = false;
+  static void fields(auto&, auto&) {}
 };
 
 /// Saves the host's record for the next controller.
@@ -230,7 +256,7 @@ using Effect =
                  effect::ResumePostcopy, effect::Act, effect::RestartVm, effect::Create,
                  effect::SaveRecord, effect::SavePause, effect::SendCommand, effect::Probe,
                  effect::WakeHost, effect::SendAlert, effect::RestoreSnapshots, effect::ReadCloud,
-                 effect::Cordon>;
+                 effect::Cordon, effect::CheckRepair, effect::RepairCall, effect::SaveRepair>;
 
 /// The result of a turn.
 struct Turn {

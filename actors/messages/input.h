@@ -6,6 +6,7 @@
 
 #include "actors/history/history.h"
 #include "actors/messages/host_record.h"
+#include "actors/messages/repair_plan.h"
 #include "actors/ports/agent_commands.h"
 #include "actors/ports/cloud.h"
 #include "actors/ports/host_wake.h"
@@ -105,10 +106,10 @@ struct HostAnswer {
   }
 };
 
-/// The answers of the hosts that effect::Search asked for the VM of a migration.
+/// The answers of the hosts that effect::Search has asked.
 struct Searched {
   static constexpr auto kKind = "searched"sv;
-  MigrationId migration;
+  std::optional<MigrationId> migration;
   std::vector<HostAnswer> answers;
   static void fields(auto& archive, auto& self) {
     archive("migration", self.migration)("answers", self.answers);
@@ -280,28 +281,18 @@ struct MoveAsked {
   static void fields(auto& archive, auto& self) { archive("vm", self.vm)("to", self.to); }
 };
 
-/// `nemuri recover` works on these VMs, and needs these hosts awake. Empty lists: it has ended.
-struct RecoveryAsked {
-  static constexpr auto kKind = "recovery_asked"sv;
-  std::set<VmId> vms{};
-  std::set<HostId> hosts{};
-  static void fields(auto& archive, auto& self) { archive("vms", self.vms)("hosts", self.hosts); }
+/// An operator has confirmed a plan of `nemuri recover`.
+struct RepairAsked {
+  static constexpr auto kKind = "repair_asked"sv;
+  RepairPlan plan{};
+  static void fields(auto& archive, auto& self) { archive("plan", self.plan); }
 };
 
-/// An operator has confirmed that this host gets or has the current definition of a VM that runs
-/// nowhere.
-struct DefinitionChosen {
-  static constexpr auto kKind = "definition_chosen"sv;
-  VmId vm;
-  HostId host;
-  static void fields(auto& archive, auto& self) { archive("vm", self.vm)("host", self.host); }
-};
-
-/// An operator has confirmed that this host is off, and that its VMs may start elsewhere.
-struct HostDead {
-  static constexpr auto kKind = "host_dead"sv;
-  HostId host;
-  static void fields(auto& archive, auto& self) { archive("host", self.host); }
+/// The result of effect::CheckRepair or effect::RepairCall.
+struct RepairCallDone {
+  static constexpr auto kKind = "repair_call_done"sv;
+  std::optional<Failure> failure{};  ///< busy: the call was not made
+  static void fields(auto& archive, auto& self) { archive("failure", self.failure); }
 };
 
 /// A standby controller or a replica of Redis has failed, or is ready again.
@@ -353,8 +344,8 @@ using HostRecords = std::map<HostId, SavedHost>;
 using Holds = std::map<VmId, reactor::Instant>;
 
 /// This controller leads, and this is the content of the store. A reconciler gets `records`,
-/// `pause` and `histories` only once. After an interruption its own are the newest, and it saves
-/// them again.
+/// `pause`, `histories` and `repair` only once. After an interruption its own are the newest, and
+/// it saves them again.
 struct Leading {
   static constexpr auto kKind = "leading"sv;
   std::int64_t epoch = 0;
@@ -364,10 +355,11 @@ struct Leading {
   std::optional<PauseAsked> pause{};
   LoadHistories histories{};
   std::optional<Holds> holds{};
+  std::optional<SavedRepair> repair{};
   static void fields(auto& archive, auto& self) {
     archive("epoch", self.epoch)("records", self.records)("moves", self.moves);
     archive("snapshots", self.snapshots)("pause", self.pause)("histories", self.histories);
-    archive("holds", self.holds);
+    archive("holds", self.holds)("repair", self.repair);
   }
 };
 
@@ -428,8 +420,7 @@ using Input =
                  input::HostReleased, input::PauseAsked, input::MoveAsked, input::CreateAsked,
                  input::StartAsked, input::StopAsked, input::AlertDone, input::Leading,
                  input::NotLeading, input::NewSettings, input::Ticked, input::SnapshotsSaved,
-                 input::SnapshotsRestored, input::ClockSet, input::Calibrated, input::RecoveryAsked,
-                 input::DefinitionChosen, input::HostDead, input::CloudRead, input::CordonDone,
-                 input::StandbyChanged>;
+                 input::SnapshotsRestored, input::ClockSet, input::Calibrated, input::RepairAsked,
+                 input::RepairCallDone, input::CloudRead, input::CordonDone, input::StandbyChanged>;
 
 }  // namespace actors

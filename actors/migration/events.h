@@ -33,6 +33,8 @@ struct DefinitionSaved {
 struct CallEnded {
   std::optional<reactor::Error> error;
 };
+/// An operator has confirmed that the parts on both hosts are the current VM.
+struct ResumeAsked {};
 struct ResumeEnded {
   std::optional<reactor::Error> error;
 };
@@ -88,8 +90,8 @@ struct EndDisconnected {
   End end;
 };
 using MigrationEvent =
-    std::variant<Begin, DefinitionSaved, CallEnded, ResumeEnded, CloseSent, CloseAnswered,
-                 Destroyed, ActFailed, EventReceived, Polled, Searched, StartedElsewhere, Counted,
-                 EndDisconnected, reactor::Tick>;
+    std::variant<Begin, DefinitionSaved, CallEnded, ResumeAsked, ResumeEnded, CloseSent,
+                 CloseAnswered, Destroyed, ActFailed, EventReceived, Polled, Searched,
+                 StartedElsewhere, Counted, EndDisconnected, reactor::Tick>;
 
 }  // namespace actors

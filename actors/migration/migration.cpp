@@ -9,6 +9,12 @@ using ports::DomainEvent;
 using ports::DomainState;
 using reactor::Instant;
 
+bool asks_for_operator(ReasonCode code) {
+  using enum ReasonCode;
+  return code == needs_operator || code == ran_meanwhile || code == resume_stuck ||
+         code == half_open || code == migration_hangs || code == runs_twice;
+}
+
 Migration Migration::adopted(MigrationPlan plan, Found how, Instant now, bool ended) {
   plan.mode = ports::MigrationMode::precopy;
   Migration out{std::move(plan)};
@@ -108,6 +114,13 @@ void Migration::record(const StartedElsewhere& event, Context& context) {
   if (evidence_.ran_on) return;
   evidence_.ran_on = event.host;
   context.ask(MigrationEffect::save_third_host);
+}
+
+void Migration::record(const ResumeAsked& /*event*/, Context& context) {
+  found_ = Found::confirmed;
+  evidence_.ran_on.reset();
+  enter(phase::Recovering{}, {Code::resume_asked}, context);
+  poll_soon(context);
 }
 
 void Migration::record(const EndDisconnected& event, Context& context) {

@@ -65,11 +65,15 @@ enum class Found {
   begun,      ///< it began the migration itself
   under_way,  ///< a host showed a part of the VM
   nowhere,    ///< no host has shown the VM: it is lost, or was shut down
-  ended       ///< the VM left its source and is gone from its target: lost, or somebody ended it
+  ended,      ///< the VM left its source and is gone from its target: lost, or somebody ended it
+  confirmed   ///< an operator has asked to resume it
 };
 constexpr auto names(Found) {
-  return std::array{"begun"sv, "under_way"sv, "nowhere"sv, "ended"sv};
+  return std::array{"begun"sv, "under_way"sv, "nowhere"sv, "ended"sv, "confirmed"sv};
 }
+
+/// True if a migration with this reason waits for a person.
+bool asks_for_operator(ReasonCode code);
 
 class Migration {
  public:
@@ -157,6 +161,7 @@ class Migration {
   void record(const Polled& event, Context& context);
   void record(const Searched& event, Context& context);
   void record(const StartedElsewhere& event, Context& context);
+  void record(const ResumeAsked& event, Context& context);
   void record(const Counted& event, Context&) { stats_ = event.stats; }
   void record(const EndDisconnected& event, Context& context);
   void record(const auto&, Context&) {}  // the answers that only one phase waits for

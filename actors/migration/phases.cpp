@@ -100,7 +100,8 @@ void Migration::step(phase::Recovering& resume, Context& context) {
     return enter(phase::Outdated{}, {Code::ran_meanwhile, {}, evidence_.ran_on->text}, context);
   // In an adopted migration, a working copy on the target may belong to another source.
   const bool unsure =
-      found_ == Found::begun && (evidence_.target.missed_events || resume.tries() > 0);
+      found_ == Found::confirmed ||
+      (found_ == Found::begun && (evidence_.target.missed_events || resume.tries() > 0));
   const BothEnds ends{source(), target(), evidence_.source.job, unsure};
   take_step(resume, resume.polled(context.now, context.settings, ends), context);
 }

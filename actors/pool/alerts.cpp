@@ -173,10 +173,7 @@ void Alerts::take_vm(Instant now, const Change& change) {
 // If the reason contains a command for an operator, repeats the `stranded` alert at once.
 void Alerts::take_migration(Instant now, const Change& change) {
   count_failures(now, change);
-  const ReasonCode code = change.reason.code;
-  constexpr std::array kForPeople{needs_operator, ran_meanwhile,   resume_stuck,
-                                  half_open,      migration_hangs, runs_twice};
-  if (std::ranges::count(kForPeople, code) == 0) return;
+  if (!asks_for_operator(change.reason.code)) return;
   for (Open& one : open_) {
     if (one.alert.kind != AlertKind::stranded || one.alert.id != change.vm || one.over) continue;
     one.alert.reason = change.reason;

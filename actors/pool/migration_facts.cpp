@@ -47,12 +47,12 @@ ports::MigrateCall call_of(const Pool& pool, const MigrationPlan& plan) {
 }
 
 ports::AgentCommand closing_command(const Pool& pool, const MigrationPlan& plan,
-                                    std::int64_t epoch) {
+                                    const MigrationSettings& settings, std::int64_t epoch) {
   const HostActor& target = pool.hosts.at(plan.target).actor;
   return {.kind = ports::CommandKind::end_incoming,
           .boot = target.boot(),
           .epoch = target.epoch_for(epoch),
-          .ttl = PostcopyResume::command_ttl(pool.settings.migration),
+          .ttl = PostcopyResume::command_ttl(settings),
           .of = {},
           .vm = plan.vm};
 }
@@ -73,7 +73,7 @@ Reason for_vm(const Pool& pool, const Migration& migration, Reason reason) {
 }
 
 bool only_watches(const Pool& pool, const VmId& vm) {
-  return pool.settings.dry_run || pool.in_recovery.contains(vm);
+  return pool.settings.dry_run || pool.is_in_repair(vm);
 }
 
 std::optional<ActFailed> why_not_destroy(const Pool& pool, const MigrationPlan& plan, End end) {

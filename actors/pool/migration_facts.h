@@ -10,7 +10,7 @@ ports::MigrateCall call_of(const Pool& pool, const MigrationPlan& plan);
 /// Tells the target's agent to close the migration's connection. The command expires before the
 /// next step of the recovery. Otherwise it could close the new connection of a resumed migration.
 ports::AgentCommand closing_command(const Pool& pool, const MigrationPlan& plan,
-                                    std::int64_t epoch);
+                                    const MigrationSettings& settings, std::int64_t epoch);
 /// The event for an answer of the source or the target.
 Polled event_of(reactor::Instant now, const Pool& pool, const MigrationPlan& plan, End end,
                 const ports::DomainStatus& status);

@@ -146,7 +146,7 @@ std::int64_t Pool::needed_by(const Host& host) {
       host.actor.in_maintenance() ? 0 : std::ranges::count_if(host.autostart.pending, waits);
   const std::int64_t vms = std::ssize(host.use.residents) + std::ssize(host.watched()) +
                            std::ssize(host.starts) + autostarts + std::ssize(host.use.coming) +
-                           host.use.moves + (host.in_recovery ? 1 : 0);
+                           host.use.moves + (host.in_repair ? 1 : 0);
   const bool for_manager =
       (host.limits.allocated || host.limits.duty) && !host.actor.in_maintenance();
   return std::max<std::int64_t>(vms, for_manager ? 1 : 0);
@@ -397,6 +397,7 @@ void Pool::count_moves(const MigrationPlan& plan, std::int64_t by) {
 }
 
 bool Pool::consistent() const {
+  if (repair && !repair->consistent()) return false;
   for (const RuleGroups::Group& group : rules.all())
     if (!std::ranges::all_of(group.vms, [this](const VmId& vm) { return vms.contains(vm); }))
       return false;

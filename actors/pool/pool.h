@@ -17,6 +17,7 @@
 #include "actors/migration/preflight.h"
 #include "actors/pool/rule_groups.h"
 #include "actors/ports/store.h"
+#include "actors/repair/repair.h"
 #include "actors/vm/start.h"
 #include "actors/vm/vm_actor.h"
 #include "reactor/cached_map.h"
@@ -124,7 +125,7 @@ struct Host {
   /// When a VM that fills its memory last failed to leave. Older samples miss its growth.
   std::optional<reactor::Instant> filled_at;
   bool reserve = false;            ///< stays awake for the next busy VM
-  bool in_recovery = false;        ///< `nemuri recover` needs it awake
+  bool in_repair = false;          ///< `nemuri recover` needs it awake
   std::optional<Reason> said;      ///< the policy's last message about this host; only for people
   reactor::Instant poll_at{};      ///< when to ask for the watched VMs again
   RateLimiter searches, new_cpus;  ///< limit the work that a lying host causes on other hosts
@@ -150,7 +151,7 @@ struct Host {
     archive("filled_at", self.filled_at)("reserve", self.reserve)("said", self.said);
     archive("poll_at", self.poll_at)("searches", self.searches)("new_cpus", self.new_cpus);
     archive("queue", self.queue)("autostart", self.autostart)("readiness", self.readiness);
-    archive("metered", self.metered)("in_recovery", self.in_recovery);
+    archive("metered", self.metered)("in_repair", self.in_repair);
   }
 };
 
@@ -257,7 +258,7 @@ struct Pool {
   std::map<CpuId, ports::GuestCpu> cpus;        ///< CPU models of the VMs
   std::map<MigrationId, Migration> migrations;  ///< not ended yet; change with add() and end()
   std::map<VmId, PendingRestore> restores;
-  std::set<VmId> in_recovery;         ///< `nemuri recover` works on them, so nemuri only watches
+  std::optional<Repair> repair;
   std::map<HostId, CloudNode> cloud;  ///< only for the files cloud_*; all others use Host::limits
   Inventory inventory;
   RuleGroups rules;  ///< see use() and regroup()
@@ -268,7 +269,7 @@ struct Pool {
   static void fields(auto& archive, auto& self) {
     archive("settings", self.settings)("hosts", self.hosts.tree())("vms", self.vms.tree());
     archive("cpus", self.cpus)("migrations", self.migrations)("cloud", self.cloud);
-    archive("restores", self.restores)("rules", self.rules)("in_recovery", self.in_recovery);
+    archive("restores", self.restores)("rules", self.rules)("repair", self.repair);
     archive("history", self.history)("speed", self.speed)("deferred", self.deferred);
     Inventory::fields(archive, self.inventory);
   }
@@ -297,6 +298,10 @@ struct Pool {
   static std::int64_t needed_by(const Host& host);
   std::int64_t needed_by(const HostId& host) const;
   const Migration* migration_of(const VmId& vm) const;
+  /// True if `repair` has steps left for the VM. nemuri then does nothing else with it.
+  bool is_in_repair(const VmId& vm) const {
+    return repair && std::ranges::count(repair->vms(), vm, &VmRepair::id) > 0;
+  }
 
   /// Memory that the VM needs: its maximum, or with pack.memory_overcommit what it
   /// uses.

@@ -6,6 +6,7 @@
 // unreachable.
 #pragma once
 
+#include "actors/ports/definitions.h"
 #include "actors/ports/done.h"
 #include "actors/ports/facts.h"
 #include "actors/ports/migrator.h"
@@ -52,9 +53,10 @@ enum class Definition {
 
 /// What nemuri saves before a migration. It includes secrets.
 struct Description {
-  std::string xml;          ///< the domain's migratable XML
-  VmSnapshots snapshots{};  ///< empty for an incomplete copy of a VM
-  bool persistent = true;   ///< false: libvirt forgets the domain when it ends
+  std::string xml;                             ///< the domain's migratable XML
+  VmSnapshots snapshots{};                     ///< empty for an incomplete copy of a VM
+  bool persistent = true;                      ///< false: libvirt forgets the domain when it ends
+  std::optional<DefinitionSummary> summary{};  ///< none: the XML is no definition
 };
 
 class HypervisorListener {

@@ -65,7 +65,7 @@ struct SavedMigration {
 /// Each table maps keys to texts. Unless noted, the key is a VM's UUID.
 enum class Table {
   hosts,             ///< host name -> HostRecord
-  pool,              ///< "pause" -> the end of the pause
+  pool,              ///< "pause" -> the end of the pause; "repair" -> SavedRepair
   migrations,        ///< SavedMigration
   definitions,       ///< XML; has the same keys as `migrations`
   snapshot_sources,  ///< the host from which the VM's snapshots came

@@ -46,7 +46,7 @@ void VmCommands::autostart(Host& host) {
     auto& [id, attempts] = *next++;
     const VmEntry& vm = pool_.inventory.at(id);
     if (vm.is_followed() || vm.is_inherited() || !vm.on(host.name()).is_shut_off()) continue;
-    if (pool_.in_recovery.contains(id)) continue;
+    if (pool_.is_in_repair(id)) continue;
     if (vm.runs()) {
       if (!pool_.connected(vm.home)) continue;
       host.searches.spend(context_.now, kEachStart);

@@ -53,25 +53,11 @@ void Discovery::take(const input::StatusRead& event) {
   if (is_new && entry(vm).home == id) inspector_.ask(id, vm);  // its definition may differ here
 }
 
-void Discovery::take(const input::HostDead& event) {
-  Host* host = pool_.find(event.host);
+void Discovery::forget_copies_if_dead(const HostId& id) {
+  Host* host = pool_.find(id);
   if (!host || !host->actor.record().is_dead()) return;
   for (const VmId& vm : std::set{host->copies->all})
     observe(*host, {.vm = vm});
-}
-
-void Discovery::take(const input::RecoveryAsked& event) {
-  std::set<VmId> concerned = std::exchange(pool_.in_recovery, event.vms);
-  concerned.insert(event.vms.begin(), event.vms.end());
-  for (const VmId& vm : concerned)
-    if (pool_.vms.contains(vm)) inspector_.judge(vm);
-}
-
-// An inherited migration would forbid the start, if conf.yaml lacks one of its hosts.
-void Discovery::take(const input::DefinitionChosen& event) {
-  if (entry(event.vm).runs() || !pool_.find(event.host)) return;
-  if (entry(event.vm).is_inherited()) migrations_.save(event.vm, std::nullopt);
-  pool_.inventory.end(event.vm, event.host);
 }
 
 void Discovery::observe(Host& host, const ports::DomainStatus& status) {

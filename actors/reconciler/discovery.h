@@ -26,9 +26,7 @@ class Discovery {
   void take(const input::Connected& event);
   void take(const input::DomainEvent& event);
   void take(const input::StatusRead& event);
-  void take(const input::HostDead& event);
-  void take(const input::RecoveryAsked& event);
-  void take(const input::DefinitionChosen& event);
+  void forget_copies_if_dead(const HostId& id);
   /// Asks the host for its watched VMs when that is due. Call it for each host in the work queue.
   void poll(Host& host, bool tick);
   /// Follows, closes or drops the saved migrations that this controller does not follow.

@@ -310,15 +310,8 @@ void Hosts::take(const input::HostWanted& event) {
   tell(event.host, [&](HostActor& host) { host.use(turn(), {"nemuri wake", true}); });
 }
 
-void Hosts::take(const input::HostDead& event) {
-  if (pool_.connected(event.host)) return;
-  tell(event.host, [&](HostActor& host) { host.declare_dead(turn()); });
-}
-
-void Hosts::take(const input::RecoveryAsked& event) {
-  for (auto& [id, host] : pool_.hosts)
-    host.in_recovery = event.hosts.contains(id);
-  context_.touch_all();
+void Hosts::declare_dead(const HostId& id) {
+  if (!pool_.connected(id)) tell(id, [&](HostActor& host) { host.declare_dead(turn()); });
 }
 
 void Hosts::take(const input::HostReleased& event) {

@@ -41,8 +41,8 @@ class Hosts {
   void take(const input::MaintenanceAsked& event);
   void take(const input::HostWanted& event);
   void take(const input::HostReleased& event);
-  void take(const input::HostDead& event);
-  void take(const input::RecoveryAsked& event);
+  /// Does nothing if the host answers.
+  void declare_dead(const HostId& id);
 
   void rebuild_index();
   static void fields(auto& archive, auto& self) { archive("in_wake_test", self.in_wake_test_); }

@@ -147,7 +147,7 @@ std::optional<Reason> Inspector::why_unmovable(const VmId& id, Vm& vm) {
   if (const auto other = duplicate_on(pool_.inventory.at(id)))
     return Reason{.code = runs_on_both, .about = vm.actor.host().text, .detail = other->text};
   if (vm.manual_action == broken_by_owner) return Reason{.code = broken_by_owner};
-  if (pool_.in_recovery.contains(id)) return Reason{.code = in_recovery};
+  if (pool_.is_in_repair(id)) return Reason{.code = in_repair};
   if (is_excluded(pool_.settings, id, vm)) return Reason{.code = excluded};
   if (!vm.listed) return Reason{.code = not_in_samples, .about = vm.actor.host().text};
   if (vm.manual_action) return Reason{.code = *vm.manual_action};

@@ -20,12 +20,26 @@ std::optional<reactor::Error> error_of(const std::optional<input::Failure>& fail
   return reactor::Error{failure->code, failure->detail};
 }
 
+bool repair_resumes(const Pool& pool, const VmId& vm) {
+  return pool.repair && pool.repair->does(RepairAction::resume, vm);
+}
+
+// An operator waits for a repair, so it has few attempts and short pauses.
 MigrationSettings settings_for(const Pool& pool, const VmId& vm) {
   MigrationSettings out = pool.settings.migration;
   if (!only_watches(pool, vm)) return out;
-  out.resume_tries = 0;
+  out.resume_tries = repair_resumes(pool, vm) ? 3 : 0;
+  out.half_open_timeout = std::min(out.half_open_timeout, Duration{10'000});
   out.on_lost = OnLost::leave;
   return out;
+}
+
+bool is_allowed(const Pool& pool, const VmId& vm, MigrationEffect what) {
+  using enum MigrationEffect;
+  if (!only_watches(pool, vm) || what == poll_source || what == poll_target || what == search)
+    return true;
+  return repair_resumes(pool, vm) &&
+         (what == resume || what == pause_source || what == end_incoming);
 }
 
 // Nobody can pause a VM while its manager migrates it. A pause is the manager's own, and ends by
@@ -71,6 +85,7 @@ void Migrations::adopt(const VmId& vm, Found found) {
   Vm& known = pool_.vms[vm];
   std::tie(known.name, known.vcpus, known.max_memory) =
       std::tie(saved.name, saved.vcpus, saved.max_memory);
+  if (known.manual_action == ReasonCode::broken_by_owner) known.manual_action.reset();
   const MigrationPlan plan = follow(vm, {saved.source, saved.target}, {});
   pool_.add(Migration::adopted(plan, found, context_.now, ended));
   if (saved.ran_on) runs_elsewhere(vm, *saved.ran_on);
@@ -81,6 +96,20 @@ void Migrations::adopt(const VmId& vm, Found found) {
   for (const HostId& end : {plan.source, plan.target})
     if (pool_.connected(end)) inspector_.ask(end, vm);
   inspector_.judge(vm);
+}
+
+// The operator has confirmed that both parts belong together, so the migration is nemuri's own now.
+void Migrations::resume(const VmId& vm, const Ends& ends) {
+  if (!pool_.connected(ends.source) || !pool_.connected(ends.target)) return;
+  if (!pool_.migration_of(vm)) {
+    const Copy& copy = pool_.inventory.at(vm).on(ends.source);
+    const std::int64_t vcpus = pool_.vms.contains(vm) ? pool_.vms.at(vm).vcpus : 1;
+    pool_.inventory.set_operation(
+        vm, Operation{.saved = {vm, copy.name, vcpus, copy.max_memory, ends.source, ends.target}});
+    adopt(vm, Found::under_way);
+  }
+  const MigrationPlan& plan = pool_.migration_of(vm)->plan();
+  if (plan.source == ends.source && plan.target == ends.target) tell(plan.id, ResumeAsked{});
 }
 
 MigrationPlan Migrations::follow(const VmId& vm, const Ends& ends, ports::MigrationMode mode) {
@@ -168,9 +197,7 @@ void Migrations::act(const Migration& migration, MigrationEffect what) {
     if (const auto no =
             why_not_destroy(pool_, plan, what == destroy_at_source ? End::source : End::target))
       return migration.over() ? void() : tell(plan.id, *no);
-  if (only_watches(pool_, plan.vm) && what != poll_source && what != poll_target && what != search)
-    return;
-  if (is_wrong_with_manager(pool_, migration, what)) return;
+  if (!is_allowed(pool_, plan.vm, what) || is_wrong_with_manager(pool_, migration, what)) return;
   ports::SavedMigration saved = pool_.inventory.at(plan.vm).operation->saved;
   saved.ran_on = migration.evidence().ran_on;
   const auto on = [&](const HostId& host, DomainAct act) {
@@ -186,8 +213,8 @@ void Migrations::act(const Migration& migration, MigrationEffect what) {
     case poll_target: return context_.ask(effect::ReadStatus{plan.target, plan.vm});
     case search: return context_.ask(effect::Search{plan.id, plan.vm, others(plan)});
     case end_incoming:
-      return context_.ask(
-          effect::SendCommand{plan.target, closing_command(pool_, plan, context_.epoch)});
+      return context_.ask(effect::SendCommand{
+          plan.target, closing_command(pool_, plan, settings_for(pool_, plan.vm), context_.epoch)});
     case start_at_source: return context_.ask(effect::RestartVm{plan.source, plan.vm});
     case pause_source: return on(plan.source, DomainAct::pause_postcopy);
     case destroy_at_source: return on(plan.source, DomainAct::destroy);
@@ -291,6 +318,7 @@ void Migrations::take(const input::Counted& event) {
 }
 
 void Migrations::take(const input::Searched& event) {
+  if (!event.migration) return;
   Searched found;
   for (const input::HostAnswer& answer : event.answers) {
     if (!answer.status && !found.unreachable) found.unreachable = answer.host;
@@ -307,7 +335,7 @@ void Migrations::take(const input::Searched& event) {
       found.shutoff = ending;
     }
   }
-  tell(event.migration, found);
+  tell(*event.migration, found);
 }
 
 void Migrations::take(const input::DefinitionDone& event) {

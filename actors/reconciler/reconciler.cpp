@@ -42,7 +42,7 @@ void Reconciler::route(const auto& input) {
     (give(parts, input), ...);
   };
   offer(guard_, cloud_, hosts_, migrations_, commands_, discovery_, inspector_, checks_, recorder_,
-        moves_, restorer_);
+        moves_, restorer_, repairs_);
 }
 
 void Reconciler::route(const input::NewSettings& input) {
@@ -88,6 +88,7 @@ void Reconciler::reconcile(bool changed) {
     moves_.expire_queue();
   }
   if (ticked_ || changed) discovery_.review_operations();
+  repairs_.go_on();
   moves_.set_terms();
   vms_.measure_hosts();
   guard_.wait_for_hosts();

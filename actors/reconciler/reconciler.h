@@ -13,6 +13,7 @@
 #include "actors/reconciler/hosts.h"
 #include "actors/reconciler/moves.h"
 #include "actors/reconciler/recorder.h"
+#include "actors/reconciler/repairs.h"
 #include "actors/reconciler/snapshot_restorer.h"
 #include "actors/reconciler/vm_commands.h"
 
@@ -64,6 +65,7 @@ class Reconciler {
   Migrations migrations_{context_, vms_, inspector_};
   Hosts hosts_{context_, guard_, vms_, inspector_, migrations_};
   Discovery discovery_{context_, guard_, vms_, inspector_, migrations_};
+  Repairs repairs_{context_, {guard_, commands_, inspector_, migrations_, hosts_, discovery_}};
   TargetChecks checks_{context_, vms_};
   Recorder recorder_{context_};
   Moves moves_{context_, vms_, checks_, migrations_, make_policy};

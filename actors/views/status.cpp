@@ -269,6 +269,26 @@ api::Status status_of(Instant now, const Reconciler& reconciler) {
   return out;
 }
 
+std::vector<api::InactiveVmStatus> unrecovered(const Pool& pool,
+                                               const ports::Definitions& definitions) {
+  std::vector<api::InactiveVmStatus> out;
+  for (const auto& [vm, kept] : definitions.all()) {
+    const auto host = pool.hosts.find(kept.host);
+    if (!kept.runs || host == pool.hosts.end() || !host->second.actor.record().is_dead()) continue;
+    const auto starts_it = [id = vm](const auto& one) { return one.second.starts.contains(id); };
+    if (pool.vms.contains(vm) || last_host_of(pool.inventory.at(vm)) ||
+        std::ranges::any_of(pool.hosts, starts_it))
+      continue;
+    const std::string next =
+        pool.is_in_repair(vm) ? "; `nemuri recover` is at work" : type_recover(kept.name, vm);
+    out.push_back({.id = vm,
+                   .name = kept.name,
+                   .host = kept.host,
+                   .why_not = "it ran on " + kept.host.text + ", which is dead" + next});
+  }
+  return out;
+}
+
 api::Meters meters_of(Instant now, const EnergyAccounts& accounts) {
   api::Meters out;
   for (const auto& [name, gauge] : accounts.meters())

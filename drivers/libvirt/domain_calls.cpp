@@ -201,11 +201,11 @@ Result<Description> describe(const Conn& conn, const VmId& vm) {
                           tried + ": it is longer than 256 KiB; shorten its metadata"};
   const bool persistent = text && virDomainIsPersistent(domain.get()) != 0;
   if (text && look.ok() && is_part(look.value().state))
-    return Description{*std::move(text), {}, persistent};
+    return Description{*text, {}, persistent, xml::summary_of(*text)};
   if (text) {
     const auto snapshots = read_snapshots(domain);
     if (!snapshots.ok()) return snapshots.error();
-    return Description{*std::move(text), snapshots.value(), persistent};
+    return Description{*text, snapshots.value(), persistent, xml::summary_of(*text)};
   }
   const Fault fault = last_fault();
   if (!alive(conn)) return failed(Errc::unreachable, tried, fault, kRelinks);

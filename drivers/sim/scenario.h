@@ -240,6 +240,7 @@ struct Scenario {
   std::vector<VmModel> vms;
   std::vector<Fault> faults;
   std::vector<ManualAction> deeds;  ///< virsh commands of people and tools, not of nemuri
+  Duration recover_until{};         ///< until then, a careless operator types `nemuri recover`
   Baseline baseline = Baseline::same_hosts;
   std::vector<PaperFigure> paper;
 };

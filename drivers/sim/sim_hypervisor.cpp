@@ -225,10 +225,15 @@ void SimHypervisor::describe(const HostId& host, const VmId& vm, Done<Descriptio
   ask(host, kLibvirtAnswers, std::move(done), [this, vm](std::size_t place) -> Result<Description> {
     const auto known = world_.find(vm);
     const Domain* here = known ? world_.domain(place, *known) : nullptr;
-    if (!here) return not_found(vm);
-    if (runs_here(here->state) && here->job)
+    const bool defined = known && world_.hosts()[place].defined.contains(*known);
+    if (!here && !defined) return not_found(vm);
+    if (here && runs_here(here->state) && here->job)
       return Error{Errc::busy, "you or another program migrates it: it is left alone"};
-    return Description{definition_of(vm), world_.vms()[*known].snapshots};
+    const Vm& it = world_.vms()[*known];
+    return Description{definition_of(vm),
+                       it.snapshots,
+                       defined,
+                       {{.disks = "none", .needs = requirements_of(vm, it.model)}}};
   });
 }
 
@@ -344,13 +349,13 @@ Result<Unit> SimHypervisor::do_act(std::size_t host, std::size_t vm, DomainAct a
   switch (act) {
     case DomainAct::suspend: return suspend(host, vm);
     case DomainAct::start: return start(host, vm);
-    case DomainAct::destroy: return destroy(host, vm);
+    case DomainAct::destroy:
+    case DomainAct::discard: return destroy(host, vm, act);
+    case DomainAct::undefine: return undefine(host, vm);
     case DomainAct::abort: return migrator_.abort(vm);
     case DomainAct::switch_over: return migrator_.switch_over(vm);
     case DomainAct::pause_postcopy: return migrator_.pause(vm);
     case DomainAct::shut_down:
-    case DomainAct::discard:
-    case DomainAct::undefine:
     case DomainAct::switch_off: break;
   }
   return Error{Errc::refused, "simulated VMs cannot be stopped"};
@@ -371,21 +376,34 @@ Result<Unit> SimHypervisor::start(std::size_t host, std::size_t vm) {
   return Unit{};
 }
 
-Result<Unit> SimHypervisor::destroy(std::size_t host, std::size_t vm) {
+Result<Unit> SimHypervisor::undefine(std::size_t host, std::size_t vm) {
+  if (world_.domain(host, vm)) return Error{Errc::refused, "the VM runs there"};
+  world_.undefine(host, vm);
+  world_.announce(host, vm, actors::ports::DomainEvent::changed);
+  return Unit{};
+}
+
+Result<Unit> SimHypervisor::destroy(std::size_t host, std::size_t vm, DomainAct act) {
   const Domain* here = world_.domain(host, vm);
   if (!here) return not_found(world_.vms()[vm].id);
-  if (!is_part(here->state)) return Error{Errc::refused, "it is a complete copy of the VM"};
+  if (act == DomainAct::destroy && !is_part(here->state))
+    return Error{Errc::refused, "it is a complete copy of the VM"};
   world_.end(host, vm, actors::ports::ShutoffReason::destroyed);
   migrator_.domain_destroyed(vm);
   return Unit{};
 }
 
-void SimHypervisor::start(const HostId& host, const std::string& xml, actors::ports::Definition,
+void SimHypervisor::start(const HostId& host, const std::string& xml, actors::ports::Definition how,
                           Done<Unit> done) {
-  ask(host, kStarts, std::move(done), [this, xml](std::size_t place) -> Result<Unit> {
+  ask(host, kStarts, std::move(done), [this, xml, how](std::size_t place) -> Result<Unit> {
     const auto known = world_.find(vm_of(xml));
-    return known ? start(place, *known)
-                 : Error{Errc::refused, "simulated hosts run only the VMs of their scenario"};
+    if (!known) return Error{Errc::refused, "simulated hosts run only the VMs of their scenario"};
+    using enum actors::ports::Definition;
+    if (how != only)
+      if (auto started = start(place, *known); !started.ok() || how == leave) return started;
+    world_.define(place, *known);
+    world_.announce(place, *known, actors::ports::DomainEvent::changed);
+    return Unit{};
   });
 }
 

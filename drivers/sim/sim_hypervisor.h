@@ -80,7 +80,9 @@ class SimHypervisor final : public actors::ports::Hypervisor, private WorldListe
                                         actors::ports::DomainAct act);
   reactor::Result<reactor::Unit> suspend(std::size_t host, std::size_t vm);
   reactor::Result<reactor::Unit> start(std::size_t host, std::size_t vm);
-  reactor::Result<reactor::Unit> destroy(std::size_t host, std::size_t vm);
+  reactor::Result<reactor::Unit> destroy(std::size_t host, std::size_t vm,
+                                         actors::ports::DomainAct act);
+  reactor::Result<reactor::Unit> undefine(std::size_t host, std::size_t vm);
 
   /// The index of the host, if there is a connection to it.
   std::optional<std::size_t> connected(const HostId& host) const;

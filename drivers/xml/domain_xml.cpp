@@ -259,12 +259,15 @@ std::vector<std::string> read_labels(const xml_node& metadata) {
   return {std::istream_iterator<std::string>{words}, {}};
 }
 
-// All hosts share these ids. So no host must be able to invent a CPU with the id of another one.
-CpuId id_of(const GuestCpu& cpu) {
-  const std::string text = cpu.virt + '\0' + cpu.arch + '\0' + cpu.xml + (cpu.of_host ? 'h' : 'g');
+std::string digest_of(const std::string& text) {
   std::array<unsigned char, SHA256_DIGEST_LENGTH> sum{};
   INVARIANT(EVP_Digest(text.data(), text.size(), sum.data(), nullptr, EVP_sha256(), nullptr) == 1);
-  return {fmt::format("{:02x}", fmt::join(sum, ""))};
+  return fmt::format("{:02x}", fmt::join(sum, ""));
+}
+
+// All hosts share these ids. So no host must be able to invent a CPU with the id of another one.
+CpuId id_of(const GuestCpu& cpu) {
+  return {digest_of(cpu.virt + '\0' + cpu.arch + '\0' + cpu.xml + (cpu.of_host ? 'h' : 'g'))};
 }
 
 // In modes host-passthrough and maximum, the VM's XML names no CPU model, so `host_cpu` is used.
@@ -280,6 +283,18 @@ std::optional<GuestCpu> read_cpu(const xml_node& domain, const VmRequirements& r
   if (cpu.xml.size() > kMax) return std::nullopt;
   cpu.id = id_of(cpu);
   return cpu;
+}
+
+// The agent of a host that returns starts a VM with `manage=no` without asking the controller.
+std::string tie_of(std::string_view xml, const actors::ports::VmRequirements& needs) {
+  const auto has = [&](const char* tag) { return xml.find(tag) != std::string::npos; };
+  if (std::ranges::count(needs.labels, actors::ports::kLeaveAlone) > 0)
+    return "has the label manage=no, so its old host may start it by itself";
+  if (has("<tpm")) return "has TPM state on that host, without which encrypted disks stay locked";
+  if (has("<nvram")) return "has UEFI variables on that host, such as its boot entries";
+  for (const actors::ports::Blocker& blocker : needs.blockers)
+    if (!allows_precopy(blocker.kind)) return "is bound to that host: " + blocker.what;
+  return {};
 }
 
 }  // namespace
@@ -324,6 +339,25 @@ std::string with_uuid(const std::string& xml, const std::string& uuid) {
   if (domain.child("uuid")) return xml;
   domain.prepend_child("uuid").text() = uuid.c_str();
   return text_of(domain);
+}
+
+// Backing files do not count, because a VM that is shut off does not list them.
+std::optional<actors::ports::DefinitionSummary> summary_of(std::string_view xml) {
+  const auto facts = read_domain(xml);
+  if (!facts) return std::nullopt;
+  constexpr auto kSources =
+      "/domain/devices/disk[not(@device='cdrom')]/source/@*[name()='file' or name()='dev' or "
+      "name()='dir' or name()='pool' or name()='volume' or name()='name'] | "
+      "/domain/devices/disk/source/host/@name";
+  pugi::xml_document document;
+  document.load_buffer(xml.data(), xml.size());
+  pugi::xpath_node_set sources = document.select_nodes(kSources);
+  sources.sort();
+  std::string disks;
+  for (const pugi::xpath_node& source : sources)
+    disks += (disks.empty() ? "" : " ") + actors::shell_word(source.attribute().value());
+  return {{disks.empty() ? "none" : actors::clean(disks, 4'000),
+           actors::clean(tie_of(xml, facts->requirements)), digest_of(disks), facts->requirements}};
 }
 
 }  // namespace drivers::xml

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <utility>
 
-#include "actors/ports/preflight.h"
+#include "actors/ports/definitions.h"
 
 namespace drivers::xml {
 
@@ -25,6 +25,9 @@ inline constexpr std::size_t kMaxDefinitionBytes = 256 << 10;
 /// `host_cpu` is the <cpu> of the host's capabilities, or empty if unknown. It replaces a CPU in
 /// mode host-passthrough.
 std::optional<DomainFacts> read_domain(std::string_view xml, const std::string& host_cpu = {});
+
+/// None: as for read_domain().
+std::optional<actors::ports::DefinitionSummary> summary_of(std::string_view xml);
 
 /// Says which other software manages the VM: "managed by OpenStack". None: no such software.
 std::optional<std::string> other_manager(std::string_view xml);

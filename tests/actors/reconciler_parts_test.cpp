@@ -535,7 +535,8 @@ TEST_CASE("reconciler: while `nemuri recover` works on a VM, nemuri does not rep
   bool held = false;
   SUBCASE("without it") {}
   SUBCASE("with it") {
-    life.turn({input::RecoveryAsked{{kVm}}});
+    life.turn(
+        {input::RepairAsked{{.vms = {{.id = kVm, .steps = {{RepairAction::destroy, kTarget}}}}}}});
     held = true;
   }
   life.there = {{kSource, paused_postcopy_failed}, {kTarget, running_postcopy_failed}};
@@ -552,7 +553,8 @@ TEST_CASE("reconciler: a migration ends once its silent source is declared dead"
   life.meet(kOther);
   life.run(2min);
   REQUIRE(life.record() != nullptr);
-  life.turn({input::RecoveryAsked{{kVm}}, input::HostDead{kSource}});
+  life.turn({input::RepairAsked{{.question = {kSource}, .declares_dead = true}}});
+  life.turn({input::RepairCallDone{}});
   life.run(1min);
   CHECK(life.record() == nullptr);
   CHECK(life.destroyed + life.starts == 0);

@@ -23,12 +23,18 @@ struct ChaosOutcome {
   std::vector<std::string> broken;     ///< violations of design.md §8, as "SECONDS what: who"
   std::vector<std::string> unsettled;  ///< what is still wrong at the end
   std::uint64_t journal_hash = 0;
-  std::int64_t faults = 0, migrations = 0, suspends = 0, lost = 0;
+  std::int64_t faults = 0, repair_steps = 0, migrations = 0, suspends = 0, lost = 0;
 };
 
-ChaosOutcome run_chaos(ChaosSeed seed) {
-  const Scenario scenario = chaos_scenario(seed);
-  Simulation run{scenario};
+/// `recovers`: false for the seeds that showed their fault without `nemuri recover`.
+ChaosOutcome run_chaos(ChaosSeed seed, bool recovers = false) {
+  Scenario scenario = chaos_scenario(seed);
+  if (!recovers) scenario.recover_until = {};
+  ChaosOutcome out;
+  Simulation run{scenario, {.changed = [&](const actors::Change& line) {
+                   out.repair_steps +=
+                       line.reason.code == actors::ReasonCode::repair_step_done ? 1 : 0;
+                 }}};
   reactor::Fingerprint hash;
   run.models().store().read_by([&](const SimStore::Entry& entry) {
     hash.add(entry.first.text);
@@ -37,7 +43,6 @@ ChaosOutcome run_chaos(ChaosSeed seed) {
       hash.add(value);
     }
   });
-  ChaosOutcome out;
   out.unsettled = come_to_rest(run, scenario);
   out.broken = run.checker().broken();
   out.journal_hash = hash.value();
@@ -61,13 +66,14 @@ std::string joined(const std::vector<std::string>& lines) {
 }
 
 TEST_CASE("chaos: 300 seeds: nothing broken, all settled") {
-  std::int64_t migrations = 0, suspends = 0, lost = 0;
+  std::int64_t repair_steps = 0, migrations = 0, suspends = 0, lost = 0;
   for (std::int64_t number = 1; number <= kSeeds; ++number) {
     const ChaosSeed seed{number, kRate};
     INFO("to repeat it: " << chaos_command(seed));
-    const ChaosOutcome outcome = run_chaos(seed);
+    const ChaosOutcome outcome = run_chaos(seed, true);
     CHECK(joined(outcome.broken) == "");
     CHECK(joined(outcome.unsettled) == "");
+    repair_steps += outcome.repair_steps;
     migrations += outcome.migrations;
     suspends += outcome.suspends;
     lost += outcome.lost;
@@ -75,6 +81,7 @@ TEST_CASE("chaos: 300 seeds: nothing broken, all settled") {
   CHECK(migrations > kSeeds);  // else it was no test
   CHECK(suspends > kSeeds);
   CHECK(lost > 0);
+  CHECK(repair_steps > kSeeds / 10);
 }
 
 TEST_CASE("chaos: a misnamed agent reports under the name of a host that is off: it still wakes") {
@@ -132,8 +139,8 @@ TEST_CASE("chaos: the same seed: the same journal, to the byte; another one: ano
   for (std::int64_t number = 1; number <= 10; ++number) {
     const ChaosSeed seed{number, kRate};
     INFO(chaos_command(seed));
-    const std::uint64_t hash = run_chaos(seed).journal_hash;
-    CHECK(hash == run_chaos(seed).journal_hash);
+    const std::uint64_t hash = run_chaos(seed, true).journal_hash;
+    CHECK(hash == run_chaos(seed, true).journal_hash);
     hashes.insert(hash);
   }
   CHECK(hashes.size() == 10);

@@ -151,14 +151,9 @@ hosts:
 vms:
   - {name: a, on: h1, memory: 1GiB, load: [{at: 0s, cpu: 1%}]}
   - {name: b, on: h1, memory: 1GiB, load: [{at: 0s, cpu: 90%}]})"));
-  experiments::Simulation run{scenario, {.journal = false}};
+  experiments::Simulation run{scenario, {.journal = false, .definitions = true}};
   const actors::EnergyAccounts accounts{{}};
-  auto& models = run.models();
-  recover::Service recover{run.loop(),
-                           run.controller(),
-                           {models.hypervisor(), models.wake(), models.commands(), models.store()},
-                           "/proc/no-folder"};
-  tools::daemon::Requests requests{run.loop(), run.controller(), accounts, recover,
+  tools::daemon::Requests requests{run.loop(), run.controller(), accounts,
                                    [] { return actors::api::ControlPlane{}; }};
   std::istringstream lines{std::string{text}};
   std::string line;

@@ -133,7 +133,7 @@ class Recover(PoolTest):
             self.virsh(other, "start", "vm0")
 
         said, code = self.recover_at_terminal(f"vm0 --keep {here}", start_it_again)
-        self.assertEqual((code, "Something has changed" in said), (1, True), said)
+        self.assertEqual((code, "something has changed" in said), (1, True), said)
         self.assertEqual(self.states("vm0"), {"h1": "running", "h2": "running"})
         mark = self.tail.mark()
         said, code = self.recover_at_terminal(f"vm0 --keep {here}", lambda: None)

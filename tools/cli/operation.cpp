@@ -64,15 +64,15 @@ Result<api::Place> with_definition(const DefinitionOptions& options) {
   return out;
 }
 
-void print_plan(const api::RepairPlan& plan) {
+void print_plan(const actors::RepairPlan& plan) {
   if (plan.host) std::puts(plan.host->c_str());
-  for (const api::VmRepair& vm : plan.vms) {
+  for (const actors::VmRepair& vm : plan.vms) {
     std::puts(vm.why.c_str());
     if (vm.steps.empty() && !vm.refused) continue;
-    for (const api::FoundCopy& copy : vm.copies)
+    for (const actors::FoundCopy& copy : vm.copies)
       fmt::print("  on {}: {}\n", copy.host.text, copy.text);
-    for (const std::string& step : vm.steps)
-      fmt::print("  nemuri will {}\n", step);
+    for (const actors::RepairStep& step : vm.steps)
+      fmt::print("  nemuri will {}\n", step.text);
   }
   std::fflush(stdout);
 }
@@ -126,15 +126,14 @@ int run_recover(const RecoverOptions& options) {
   const auto looked =
       follow(options.socket, [&](SocketClient& client) { return client.ask(options.request); });
   if (!looked.ok()) return fail("recover", looked.error().detail);
-  const api::RepairPlan& plan = looked.value().plan.value();
+  const actors::RepairPlan& plan = looked.value().plan.value();
   const int code = plan.refused ? kFailed : 0;
   if (options.json) return std::max(code, print_answer(plan));
   print_plan(plan);
   if (!plan.acts || options.dry_run) return code;
   if (!options.yes && !operator_agrees())
     return fail("recover", "nothing was changed; to do this, answer y or add --yes");
-  return std::max(code,
-                  run_command("recover", options.socket, api::Repair{{.wait = true}, plan.id}));
+  return std::max(code, run_command("recover", options.socket, api::Repair{{.wait = true}, plan}));
 }
 
 }  // namespace tools::cli

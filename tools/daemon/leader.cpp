@@ -57,10 +57,10 @@ Leader::Leader(reactor::Loop& loop, RunOptions options, Daemon& daemon, PoolHost
       hosts_(hosts),
       relay_(relay),
       stream_(loop, store_settings(config_, daemon.parts(), [this] { step_down(); }), relay_),
-      controller_(loop, {hosts_.hypervisor(), hosts_.wake(), stream_, stream_, hosts_.cloud()},
-                  setup()),
-      recover_(loop, controller_, {hosts_.hypervisor(), hosts_.wake(), stream_, stream_},
-               config_.drivers.state_dir + "/definitions"),
+      controller_(
+          loop,
+          {hosts_.hypervisor(), hosts_.wake(), stream_, stream_, hosts_.cloud(), &definitions_},
+          setup()),
       energy_(
           loop, config_.drivers.energy, daemon.peers().energy(), hosts_.meter(),
           [this]() -> const actors::Pool& { return controller_.reconciler().pool(); },
@@ -68,15 +68,13 @@ Leader::Leader(reactor::Loop& loop, RunOptions options, Daemon& daemon, PoolHost
       dry_run_(loop, config_.drivers, controller_, [this](const auto& line) { publish(line); }),
       page_(loop, daemon.web_address(), controller_, energy_, dry_run_, daemon.peers(),
             !options_.simulate.empty()),
-      requests_(loop, controller_, energy_.accounts(), recover_,
-                [this] { return daemon_.peers().view(); }) {
+      requests_(loop, controller_, energy_.accounts(), [this] { return daemon_.peers().view(); }) {
   relay_.set(&controller_, &controller_);
   if (!config_.drivers.redis.listen.empty())
     enrolment_.emplace(loop, daemon.parts().redis, config_, [this] { reload(); });
   daemon_.set_role(this);
   daemon_.peers().lead([this] { return hosts_to_keep_off(); });
   loop_.on_tick([this] { controller_.tick(); });
-  loop_.on_tick([this] { recover_.tick(wall_clock()); });
   loop_.on_tick([this] { watch_standby(); });
   loop_.on_tick([this] { leave_when_done(); });
   loop_.on_turn_end([this] {
@@ -97,7 +95,6 @@ actors::ControllerSetup Leader::setup() {
           .tail =
               [this](const api::TailLine& line) {
                 requests_.note(line);
-                recover_.note(line);
                 publish(line);
               },
           .alert = [this](const std::string& line,

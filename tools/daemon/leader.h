@@ -7,13 +7,13 @@
 #include "actors/controller/controller.h"
 #include "actors/ports/relay.h"
 #include "drivers/config/config.h"
+#include "drivers/local/definition_folder.h"
 #include "drivers/redis/redis_store.h"
 #include "reactor/loop.h"
 #include "tools/daemon/daemon.h"
 #include "tools/daemon/enrolment.h"
 #include "tools/daemon/live_page.h"
 #include "tools/daemon/pool_hosts.h"
-#include "tools/daemon/recover/service.h"
 #include "tools/daemon/requests.h"
 #include "tools/daemon/run.h"
 
@@ -56,8 +56,8 @@ class Leader final : public DaemonRole {
   PoolHosts& hosts_;
   actors::ports::Relay& relay_;
   drivers::redis::RedisStore stream_;
+  drivers::local::DefinitionFolder definitions_{config_.drivers.state_dir + "/definitions"};
   actors::Controller controller_;
-  recover::Service recover_;
   EnergyRecorder energy_;
   DryRun dry_run_;
   LivePage page_;

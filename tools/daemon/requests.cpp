@@ -17,11 +17,28 @@ actors::commands::Decision Requests::decide(const Command& request) {
     auto decision = actors::commands::accept(context(), request, facts->requirements);
     if (decision.ok()) controller_.keep_definition(facts->requirements.vm, request.xml);
     return decision;
-  } else if constexpr (requires { recover_.accept(request); }) {
-    return recover_.accept(request);
   } else {
     return actors::commands::accept(context(), request);
   }
+}
+
+// Keeps the last plans, until their clients have asked for the progress.
+actors::commands::Decision Requests::decide(const api::Recover& request) {
+  constexpr std::size_t kMaxPlans = 16;
+  const auto question =
+      actors::commands::question_of(context().pool, controller_.definitions(), request);
+  if (!question.ok()) return question.error();
+  if (plans_.size() == kMaxPlans && !plans_.begin()->second)
+    return reactor::Error{reactor::Errc::busy, "too many of these commands are running"};
+  if (plans_.size() == kMaxPlans) plans_.erase(plans_.begin());
+  const std::int64_t id = plans_.empty() ? 0 : plans_.rbegin()->first + 1;
+  controller_.plan_repair(question.value(),
+                          [&out = plans_[id]](const auto& plan, const auto&) { out = plan; });
+  return actors::commands::Accepted{
+      .watch = [this, id](const auto&, api::Progress& out) -> Result<bool> {
+        if (!plans_.contains(id)) return refusal("this plan is too old; try again");
+        return (out.plan = plans_.at(id)).has_value();
+      }};
 }
 
 template <std::derived_from<api::Command> Command>
@@ -69,7 +86,8 @@ api::Progress Requests::begin(actors::commands::Accepted command, bool wait) {
 api::Status Requests::serve(const api::GetStatus& /*request*/) const {
   api::Status out = actors::status_of(loop_.now(), controller_.reconciler());
   static_cast<api::ControlPlane&>(out) = control_plane_();
-  std::ranges::move(recover_.unrecovered(), std::back_inserter(out.shut_off));
+  std::ranges::move(actors::unrecovered(context().pool, controller_.definitions()),
+                    std::back_inserter(out.shut_off));
   return out;
 }
 

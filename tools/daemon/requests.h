@@ -5,19 +5,16 @@
 #include "actors/controller/controller.h"
 #include "actors/energy/accounts.h"
 #include "tools/base/command.h"
-#include "tools/daemon/recover/service.h"
 
 namespace tools::daemon {
 
 class Requests {
  public:
   Requests(const reactor::Scheduler& loop, actors::Controller& controller,
-           const actors::EnergyAccounts& accounts, recover::Service& recover,
-           std::function<api::ControlPlane()> control_plane)
+           const actors::EnergyAccounts& accounts, std::function<api::ControlPlane()> control_plane)
       : loop_(loop),
         controller_(controller),
         accounts_(accounts),
-        recover_(recover),
         control_plane_(std::move(control_plane)) {}
 
   /// Takes and returns a line of JSON. `may_act`: the client may change something.
@@ -41,15 +38,16 @@ class Requests {
   reactor::Result<api::Progress> serve(const Command& request);
   template <class Command>
   actors::commands::Decision decide(const Command& request);
+  actors::commands::Decision decide(const api::Recover& request);
   api::Progress begin(actors::commands::Accepted command, bool wait);
   actors::commands::Context context() const { return {loop_.now(), controller_.reconciler()}; }
 
   const reactor::Scheduler& loop_;
   actors::Controller& controller_;
   const actors::EnergyAccounts& accounts_;
-  recover::Service& recover_;
   std::function<api::ControlPlane()> control_plane_;
   actors::commands::Operations operations_;
+  std::map<std::int64_t, std::optional<actors::RepairPlan>> plans_;  ///< none: still being made
   bool changed_ = false;
 };
 

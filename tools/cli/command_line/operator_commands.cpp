@@ -206,7 +206,7 @@ void add_recover(CLI::App& app, int& exit_code) {
       "For a host in maintenance, it moves the VMs that are shut off to other hosts.");
   command.add_option("name", options->request.name, "A host, or the name or UUID of a VM")
       ->required();
-  api::RepairOptions& known = options->request.options;
+  actors::RepairOptions& known = options->request.options;
   const auto add_host = [&](const char* name, std::optional<actors::HostId>& host,
                             const char* what) {
     const auto set = [&host](const std::string& text) { host = actors::HostId{text}; };

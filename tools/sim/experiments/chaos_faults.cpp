@@ -131,4 +131,20 @@ std::vector<Fault> draw_faults(Random random, std::int64_t rate, const Scenario&
   return out;
 }
 
+actors::api::Recover draw_recover(Random& random, const World& world, const actors::Pool& pool) {
+  const auto any_host = [&] { return random.pick(world.hosts()).model.plan.name; };
+  std::vector names{any_host().text};
+  for (const auto& [id, host] : pool.hosts)
+    if (!is_usable(host.actor.state()) || host.actor.in_maintenance()) names.push_back(id.text);
+  for (const Vm& vm : world.vms())
+    if (vm.lost || vm.on.size() != 1 || vm.defined_on != std::set{vm.on[0]})
+      names.push_back(vm.id.text());
+  actors::api::Recover out{{}, random.pick(names), {.host_is_off = random.chance(500)}};
+  if (pool.hosts.contains({out.name})) return out;
+  if (random.chance(300)) out.options.keep = any_host();
+  if (random.chance(300)) out.options.on = any_host();
+  out.options.give_up = random.chance(300);
+  return out;
+}
+
 }  // namespace experiments

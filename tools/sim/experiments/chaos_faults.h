@@ -3,7 +3,9 @@
 
 #include <vector>
 
-#include "drivers/sim/scenario.h"
+#include "actors/api/requests.h"
+#include "actors/pool/pool.h"
+#include "drivers/sim/world.h"
 #include "reactor/random.h"
 
 namespace experiments {
@@ -25,5 +27,10 @@ std::vector<sim::Fault> draw_faults(reactor::Random random, std::int64_t rate,
 /// for each VM. Most are undone before `calm`.
 std::vector<sim::ManualAction> draw_deeds(reactor::Random random, std::int64_t rate,
                                           const sim::Scenario& scenario, reactor::Duration calm);
+
+/// What a careless operator types. The name is mostly that of a VM or host in trouble. The options
+/// are random, so most of their claims are wrong.
+actors::api::Recover draw_recover(reactor::Random& random, const sim::World& world,
+                                  const actors::Pool& pool);
 
 }  // namespace experiments

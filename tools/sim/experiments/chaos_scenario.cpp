@@ -238,6 +238,7 @@ Scenario chaos_scenario(ChaosSeed seed) {
   out.faults = draw_faults(random.branch(5), seed.rate, out, kCalm);
   out.deeds = draw_deeds(random.branch(6), seed.rate / 4, out, kCalm);
   if (seed.seed % 4 == 3) use_servers(random.branch(9), seed.rate > 0, out);
+  if (seed.seed % 3 == 0 && seed.rate > 0) out.recover_until = kCalm;
   if (seed.seed % 8 == 7) mark_for_autostart(out);
   if (seed.seed % 16 == 15 && seed.rate > 0) cut_power(random.branch(10), out);
   for (const HostModel& host : out.hosts)

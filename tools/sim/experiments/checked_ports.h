@@ -22,7 +22,7 @@ class CheckedPorts : public actors::ports::Hypervisor,
   /// of libvirt has a single client, so it shares the connections of the new controller.
   void isolate() { isolated_ = true; }
 
-  actors::Ports ports() { return {*this, *this, *this, *this}; }
+  actors::Ports ports() { return {*this, *this, *this, *this, nullptr, to_.definitions}; }
 
   void open(const actors::HostId& host, const std::string& uri) override {
     if (!isolated_) to_.hypervisor.open(host, uri);

@@ -60,6 +60,8 @@ bool InvariantChecker::just_begun(std::size_t host) const {
 void InvariantChecker::happened(std::size_t host, std::size_t vm, DomainEvent domain_event) {
   hosts_changed_.insert(host);
   vms_changed_.insert(vm);
+  if (domain_event == DomainEvent::started && to_boot_.erase(vm) > 0)
+    models_.world().wish(vm, Wish::runs);
   if (domain_event == DomainEvent::started && models_.world().vms()[vm].wish == Wish::off)
     broke("started, though its owner ended it", models_.world().vms()[vm].model.name);
   if (domain_event == DomainEvent::started) ended_.erase(vm);  // a VM that was started has no hold
@@ -137,9 +139,11 @@ void InvariantChecker::check_act(const HostId& host, const VmId& vm, DomainAct a
     broke("paused, though its owner wants it to run", vm.text());
   const Domain* there =
       models_.world().domain(*models_.world().find(host), *models_.world().find(vm));
-  const bool refused = !there || !is_part(there->state);
-  if (act == DomainAct::destroy && !refused && !owned.runs_nowhere())
-    broke("destroyed", vm.text());  // rule 4
+  const bool destroys =
+      there && (act == DomainAct::discard || (act == DomainAct::destroy && is_part(there->state)));
+  if (destroys && given_up_ == vm && !runs_here(there->state))
+    models_.world().lose(*models_.world().find(vm));
+  if (destroys && !owned.runs_nowhere()) broke("destroyed", vm.text());  // rule 4
   if (act == DomainAct::abort) check_abort(host, vm);
 }
 
@@ -182,9 +186,17 @@ void InvariantChecker::check(const actors::Reconciler& reconciler) {
     check_host(host);
   for (const std::size_t vm : vms_changed_)
     check_vm(vm);
+  note_repair(reconciler.pool().repair);
   hear_of_stops();
   hosts_changed_.clear();
   vms_changed_.clear();
+}
+
+void InvariantChecker::note_repair(const std::optional<actors::Repair>& repair) {
+  const actors::VmRepair* vm = repair ? repair->current() : nullptr;
+  given_up_ =
+      vm && repair->saved().plan.question.options.give_up ? std::optional{vm->id} : std::nullopt;
+  if (vm && vm->steps.front().boots()) to_boot_.insert(*models_.world().find(vm->id));
 }
 
 void InvariantChecker::check_ticket(const actors::Pool& pool, const VmId& vm) {

@@ -51,6 +51,7 @@ class InvariantChecker final : private sim::WorldListener {
   void broke(const std::string& rule, const std::string& who);
   bool in_use(std::size_t host) const;
   bool just_begun(std::size_t host) const;
+  void note_repair(const std::optional<actors::Repair>& repair);
   void check_host(std::size_t host);
   void check_vm(std::size_t vm);
   void check_ticket(const actors::Pool& pool, const actors::VmId& vm);
@@ -66,6 +67,9 @@ class InvariantChecker final : private sim::WorldListener {
   std::set<std::size_t> hosts_changed_, vms_changed_;
   std::vector<actors::VmId> leaving_;  ///< VMs that began to wait or to move in this turn
   std::map<actors::HostId, std::set<actors::VmId>> tickets_;  ///< some may be returned by now
+  std::optional<actors::VmId> given_up_;  ///< the operator lets the repair drop its memory
+  std::set<std::size_t>
+      to_boot_;  ///< the operator has confirmed their start, and so speaks for their owner
   std::vector<std::string> broken_;
   std::int64_t migrations_ = 0, suspends_ = 0;
 };

@@ -25,6 +25,7 @@ class Look {
   std::vector<std::string> run() {
     if (!reconciler_.pool().consistent()) wrong("inconsistent", "the pool");
     if (!reconciler_.leads()) wrong("not_leading", *reconciler_.why_not_leading());
+    if (reconciler_.pool().repair) wrong("a repair", "the pool");
     if (reconciler_.why_held()) wrong("held", to_text(*reconciler_.why_held()));
     for (const auto& [id, migration] : reconciler_.pool().migrations)
       wrong("a migration " + std::string{name_of(migration.phase())}, migration.plan().vm.text());

@@ -5,6 +5,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "actors/commands/commands.h"
+#include "tools/sim/experiments/chaos_faults.h"
+
 namespace experiments {
 
 using namespace drivers::sim;
@@ -37,9 +40,14 @@ Simulation::Simulation(const Scenario& scenario, SimulationOptions options)
         [to = options_.observer](const auto& over) { to->migration_over(over); });
   }
   models_.on_controller([this] { kill_controller(); }, [this] { start_controller(); });
+  const bool recovers = scenario.recover_until > Duration{};
+  if (recovers || options_.definitions) definitions_.emplace();
   start_controller();
   models_.start(*this);
   tick();
+  if (recovers)
+    play_operator(reactor::Random{static_cast<std::uint64_t>(scenario.seed)},
+                  scenario.recover_until);
 }
 
 // A new controller knows only its settings and what it reads from Redis and libvirt.
@@ -47,7 +55,8 @@ void Simulation::start_controller() {
   checker_.controller_starts();
   ports_ = std::make_unique<CheckedPorts>(
       loop_,
-      actors::Ports{models_.hypervisor(), models_.wake(), models_.commands(), models_.store()},
+      actors::Ports{models_.hypervisor(), models_.wake(), models_.commands(), models_.store(),
+                    nullptr, definitions_ ? &*definitions_ : nullptr},
       checker_);
   const auto if_current = [this, start = ++starts_](const auto& use) {
     return [this, start, use](const auto& line) {
@@ -77,6 +86,33 @@ void Simulation::read(const actors::Change& line) {
   if (line.reason.code != actors::ReasonCode::broken_by_owner) return;
   const VmId vm = VmId::parse(line.id).value();
   if (!models_.store().moves().contains(vm)) models_.hands().repair(*models_.world().find(vm));
+}
+
+void Simulation::recover(const actors::api::Recover& request, Duration reads) {
+  const auto question =
+      actors::commands::question_of(reconciler().pool(), definitions_.value(), request);
+  if (!running_ || !reconciler().leads() || !question.ok()) return;
+  controller_->plan_repair(question.value(), [this, reads](const auto& plan, const auto&) {
+    loop_.after(reads, [this, plan] {
+      if (!plan.acts || !running_ || !reconciler().leads()) return;
+      auto command =
+          actors::commands::accept({loop_.now(), reconciler()}, actors::api::Repair{{}, plan});
+      if (command.ok()) controller_->commands(std::move(command).value().inputs);
+    });
+  });
+}
+
+// When the faults are over, the operator takes the hosts that were declared dead into use again.
+void Simulation::play_operator(reactor::Random random, Duration until) {
+  const actors::Pool& pool = reconciler().pool();
+  const Duration reads = ms(random, 0, 3'000), pause = ms(random, 500, 6'000);
+  if (loop_.now() < Instant{until})
+    recover(draw_recover(random, models_.world(), pool), reads);
+  else if (running_ && reconciler().leads())
+    for (const auto& [id, host] : pool.hosts)
+      if (host.actor.in_maintenance())
+        controller_->command(actors::input::MaintenanceAsked{id, false});
+  loop_.after(pause, [=, this] { play_operator(random, until); });
 }
 
 void Simulation::kill_controller() {

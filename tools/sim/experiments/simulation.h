@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 
+#include "actors/api/requests.h"
 #include "actors/controller/controller.h"
 #include "actors/ports/relay.h"
 #include "reactor/virtual_loop.h"
@@ -25,6 +26,7 @@ struct SimulationOptions {
   Observer* observer = nullptr;                    ///< must outlive the simulation
   actors::PolicyFactory policies = actors::make_policy;
   std::function<void(const actors::Change&)> changed{};  ///< each line of the tail
+  bool definitions = false;  ///< keep the definitions for recover(); this costs time
 };
 
 class Simulation final : private actors::ports::HypervisorListener {
@@ -32,6 +34,8 @@ class Simulation final : private actors::ports::HypervisorListener {
   explicit Simulation(const sim::Scenario& scenario, SimulationOptions options = {});
 
   void run_until(reactor::Instant end);
+  /// Types `nemuri recover`, and confirms the plan after the time `reads`.
+  void recover(const actors::api::Recover& request, reactor::Duration reads = {});
 
   /// The controller's reconciler. After the controller was killed: its last state.
   const actors::Reconciler& reconciler() const { return controller_->reconciler(); }
@@ -54,6 +58,7 @@ class Simulation final : private actors::ports::HypervisorListener {
   void stats(actors::ports::MigrationStats stats) override;
 
   void play_standby();
+  void play_operator(reactor::Random random, reactor::Duration until);
   void start_controller();
   void read(const actors::Change& line);
   void kill_controller();
@@ -65,6 +70,7 @@ class Simulation final : private actors::ports::HypervisorListener {
   const SimulationOptions options_;
   sim::Models models_;
   InvariantChecker checker_;
+  std::optional<actors::ports::Definitions> definitions_;
   actors::ports::Relay relay_;
   std::unique_ptr<CheckedPorts> ports_;
   std::unique_ptr<actors::Controller> controller_;

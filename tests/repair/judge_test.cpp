@@ -1,20 +1,21 @@
 // Each row is a situation, the operator's options, and what `nemuri recover` does.
-#include "tools/daemon/recover/judge.h"
+#include "actors/repair/judge.h"
 
 #include <doctest/doctest.h>
 
-using namespace recover;
+namespace actors::repair {
+
 using enum DomainState;
 
 namespace {
 
-using Change = std::function<void(VmFacts&)>;
+using Edit = std::function<void(VmFacts&)>;
 
 Copy on(const char* host, DomainState state, const char* disks = "a") {
   const bool migrates = is_part(state);
   Copy out{
       .host = {host}, .state = state, .domain_id = is_gone(state) ? 0 : 7, .migrates = migrates};
-  if (!migrates || actors::has_switched(state)) out.definition = Summary{disks};
+  if (!migrates || actors::has_switched(state)) out.definition = DefinitionSummary{disks};
   return out;
 }
 
@@ -23,17 +24,17 @@ Copy with(bool Copy::* flag, Copy copy) {
   return copy;
 }
 
-Options keep(const char* host) {
+RepairOptions keep(const char* host) {
   return {.keep = HostId{host}};
 }
-const Options kGiveUp{.give_up = true}, kOnH3{.on = HostId{"h3"}};
+const RepairOptions kGiveUp{.give_up = true}, kOnH3{.on = HostId{"h3"}};
 
-const Change kLost = [](VmFacts& vm) { vm.interrupted = true; };
-const Change kThirdRan = [](VmFacts& vm) { vm.ran_elsewhere = true; };
-const Change kLeavesH1 = [](VmFacts& vm) { vm.leaving = HostId{"h1"}; };
-Change of_dead_host(bool ran, const char* tie = "") {
+const Edit kLost = [](VmFacts& vm) { vm.interrupted = true; };
+const Edit kThirdRan = [](VmFacts& vm) { vm.ran_elsewhere = true; };
+const Edit kLeavesH1 = [](VmFacts& vm) { vm.leaving = HostId{"h1"}; };
+Edit of_dead_host(bool ran, const char* tie = "") {
   return [=](VmFacts& vm) {
-    vm.kept = Summary{"a", tie};
+    vm.kept = DefinitionSummary{"a", tie};
     vm.kept_from = {"dead"};
     vm.kept_from_dead = true;
     vm.interrupted = ran;
@@ -45,23 +46,22 @@ struct Row {
   std::vector<Copy> copies;
   /// The steps; or "no: " and words of the refusal; or "ok: " and words of the answer.
   std::string expected;
-  Options options{};
-  Change change{};
+  RepairOptions options{};
+  Edit change{};
 };
 
 std::string steps_of(const Verdict& verdict) {
-  constexpr std::array kNames{"resume",  "destroy", "discard", "undefine",
-                              "persist", "define",  "create",  "start"};
   std::string out;
-  for (const Step& step : verdict.steps)
-    out += (out.empty() ? "" : ", ") + std::string{kNames.at(std::size_t(step.action))} + " " +
-           step.host.text + (step.from.text.empty() ? "" : "<" + step.from.text);
+  for (const RepairStep& step : verdict.steps)
+    out += (out.empty() ? "" : ", ") + std::string{name_of(step.action)} + " " + step.host.text +
+           (step.from.text.empty() ? "" : "<" + step.from.text);
   return out;
 }
 
 void check(const std::vector<Row>& rows) {
   for (const Row& row : rows) {
-    VmFacts vm{.name = "web", .copies = row.copies, .kept = Summary{"a"}, .kept_from = {"h1"}};
+    VmFacts vm{
+        .name = "web", .copies = row.copies, .kept = DefinitionSummary{"a"}, .kept_from = {"h1"}};
     vm.room = HostId{"free"};
     if (row.change) row.change(vm);
     const Verdict verdict = judge(vm, row.options);
@@ -81,7 +81,7 @@ const Copy kRuns = on("h1", running), kSource = on("h1", paused_postcopy_failed)
 
 TEST_CASE("recover: it changes nothing while it cannot see all, or somebody else is at work") {
   const auto works = [](Work work) { return [=](VmFacts& vm) { vm.work = work; }; };
-  const Change unlisted = [](VmFacts& vm) { vm.unlisted = HostId{"h9"}; };
+  const Edit unlisted = [](VmFacts& vm) { vm.unlisted = HostId{"h9"}; };
   check({
       {"healthy", {kRuns}, "ok: web runs on h1, and needs no recovery."},
       {"paused", {on("h1", paused)}, "ok: is paused on h1"},
@@ -206,7 +206,7 @@ TEST_CASE("recover: definitions") {
 }
 
 TEST_CASE("recover: the VMs of a dead host") {
-  const Change full = [](VmFacts& vm) {
+  const Edit full = [](VmFacts& vm) {
     of_dead_host(true)(vm);
     vm.room.reset();
   };
@@ -263,3 +263,5 @@ TEST_CASE("recover: a host is dead only by its BMC, or by the operator's word") 
     CHECK(judge(row.host, {.host_is_off = true}).life == row.if_told);
   }
 }
+
+}  // namespace actors::repair

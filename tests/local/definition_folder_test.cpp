@@ -1,20 +1,27 @@
-#include "tools/daemon/recover/definitions.h"
+#include "drivers/local/definition_folder.h"
 
 #include <doctest/doctest.h>
 
 #include <filesystem>
 #include <fstream>
 
+#include "actors/controller/definition_cache.h"
+#include "drivers/xml/domain_xml.h"
 #include "tests/temp_folder.h"
 
-using namespace recover;
+namespace definition_folder {
+
+using namespace actors;
+using namespace actors::ports;
+using drivers::local::DefinitionFolder;
+using repair::definition_of;
 
 namespace {
 
-Definition from_host(const char* host, const VmId& vm, const std::string& more = "") {
+KeptDefinition from_host(const char* host, const VmId& vm, const std::string& more = "") {
   const std::string xml = "<domain type='kvm'>\n<name>web</name><uuid>" + vm.text() +
                           "</uuid><memory>1024</memory>" + more + "</domain>\n";
-  return definition_of(vm, {host}, {xml}).value();
+  return definition_of(vm, {host}, {xml, {}, true, drivers::xml::summary_of(xml)}).value();
 }
 
 }  // namespace
@@ -24,25 +31,30 @@ TEST_CASE("definitions: they are private, and outlive the controller and a damag
   const TempFolder temp;
   const std::string folder = temp.file("definitions");
   const VmId vm{1, 1}, damaged{1, 2};
-  Definition web = from_host("h1", vm);
+  KeptDefinition web = from_host("h1", vm);
   web.runs = true;
-  REQUIRE(Definitions{folder}.put(vm, web).ok());
+  REQUIRE(DefinitionFolder{folder}.put(vm, web).ok());
   std::ofstream{folder + "/" + damaged.text()} << "{\"host\":";
-  CHECK(Definitions{folder}.all() == std::map<VmId, Definition>{{vm, web}});
+  const auto read = DefinitionFolder{folder}.all();
+  REQUIRE(read.size() == 1);
+  CHECK(read.at(vm).runs);
+  CHECK(read.at(vm).xml == web.xml);
+  CHECK(read.at(vm).summary.needs.name == "web");
   CHECK(fs::status(folder + "/" + vm.text()).permissions() ==
         (fs::perms::owner_read | fs::perms::owner_write));
-  Definitions{folder}.drop(vm);
-  CHECK(Definitions{folder}.all().empty());
+  DefinitionFolder{folder}.drop(vm);
+  CHECK(DefinitionFolder{folder}.all().empty());
 }
 
 TEST_CASE("definitions: a host cannot answer for another VM, or take the room of other hosts") {
-  CHECK_FALSE(definition_of({1, 2}, {"h1"}, {from_host("h1", {1, 1}).xml}));
+  CHECK_FALSE(definition_of({1, 2}, {"h1"}, {"", {}, true, from_host("h1", {1, 1}).summary}));
   const TempFolder temp;
-  Definitions all{temp.file("definitions")};
+  DefinitionFolder all{temp.file("definitions")};
   const auto large = [](const char* host) {
-    return Definition{.host = {host}, .xml = std::string(Definitions::kBytesOfHost / 2, ' ')};
+    return KeptDefinition{.host = {host},
+                          .xml = std::string(DefinitionFolder::kBytesOfHost / 2, ' ')};
   };
-  Definition deleted = large("h1");
+  KeptDefinition deleted = large("h1");
   deleted.gone_at = reactor::Duration{1};
   CHECK(all.put({1, 1}, deleted).ok());
   CHECK(all.put({1, 2}, large("h1")).ok());
@@ -53,8 +65,8 @@ TEST_CASE("definitions: a host cannot answer for another VM, or take the room of
 }
 
 TEST_CASE("definitions: the summary names the disks, and what stays on the host") {
-  const auto of = [](const std::string& more) { return summary_of(from_host("h1", {1, 1}, more)); };
-  const Summary plain =
+  const auto of = [](const std::string& more) { return from_host("h1", {1, 1}, more).summary; };
+  const DefinitionSummary plain =
       of("<devices><disk type='file'><source file='/srv/a b'/></disk><disk type='network'>"
          "<source protocol='rbd' name='pool/b'><host name='ceph'/></source></disk></devices>");
   CHECK(plain.disks == "'/srv/a b' pool/b ceph");
@@ -64,3 +76,5 @@ TEST_CASE("definitions: the summary names the disks, and what stays on the host"
   CHECK(of("<metadata><n:labels xmlns:n='urn:nemuri'>manage=no</n:labels></metadata>")
             .tie.starts_with("has the label"));
 }
+
+}  // namespace definition_folder

@@ -5,21 +5,15 @@
 #include <string>
 #include <vector>
 
-#include "actors/api/requests.h"
 #include "actors/inventory/vm_entry.h"
+#include "actors/messages/repair_plan.h"
+#include "actors/ports/definitions.h"
 #include "actors/ports/host_wake.h"
 
-namespace recover {
+namespace actors::repair {
 
-using actors::HostId;
-using actors::VmId;
-using actors::ports::DomainState;
-
-/// What matters about a definition.
-struct Summary {
-  std::string disks{};
-  std::string tie{};  ///< why the VM may not work on another host: "has UEFI variables"
-};
+using ports::DefinitionSummary;
+using ports::DomainState;
 
 /// The VM's domain on one host.
 struct Copy {
@@ -32,7 +26,7 @@ struct Copy {
   bool saved = false;  ///< somebody has saved the VM's memory there
   bool has_snapshots = false;
   bool in_maintenance = false;
-  std::optional<Summary> definition{};  ///< none: it could not be read
+  std::optional<DefinitionSummary> definition{};  ///< none: it could not be read
 };
 
 /// What the controller itself does with the VM now.
@@ -44,42 +38,23 @@ struct VmFacts {
   std::optional<HostId> silent{};    ///< does not answer, and may have the VM
   std::optional<HostId> unlisted{};  ///< may have the VM, and conf.yaml no longer names it
   Work work = Work::none;
-  bool stranded = false;          ///< nemuri's own migration of it is broken
-  bool interrupted = false;       ///< it was lost in a migration, or it ran on a dead host
-  bool ran_elsewhere = false;     ///< a third host has run the VM during its migration
-  std::optional<Summary> kept{};  ///< the definition that nemuri keeps
+  bool stranded = false;       ///< nemuri's own migration of it is broken
+  bool interrupted = false;    ///< it was lost in a migration, or it ran on a dead host
+  bool ran_elsewhere = false;  ///< a third host has run the VM during its migration
+  std::optional<DefinitionSummary> kept{};  ///< the definition that nemuri keeps
   HostId kept_from{};
   bool kept_from_dead = false;
   std::optional<HostId> leaving{};  ///< this host must give up its definitions
   std::optional<HostId> room{};     ///< a host that can take the VM
 };
 
-using Options = actors::api::RepairOptions;
-
-enum class Action {
-  resume,    ///< the postcopy from `from` to `host`
-  destroy,   ///< an incomplete copy
-  discard,   ///< a complete copy
-  undefine,  ///< does nothing if the host has no definition
-  persist,   ///< gives a running VM a permanent definition
-  define,
-  create,  ///< defines and starts
-  start
-};
-
-struct Step {
-  Action action = Action::start;
-  HostId host;
-  HostId from{};  ///< the host whose definition is used; empty: the one that nemuri keeps
-};
-
 struct Verdict {
   std::string why;
-  std::vector<Step> steps{};
+  std::vector<RepairStep> steps{};
   bool refused = false;  ///< something is wrong, and `why` says what is missing to repair it
 };
 
-Verdict judge(const VmFacts& vm, const Options& options);
+Verdict judge(const VmFacts& vm, const RepairOptions& options);
 
 struct HostFacts {
   std::string name;
@@ -87,8 +62,8 @@ struct HostFacts {
   bool agent_reports = false;
   bool sleeps = false, wakes = false;
   bool known_dead = false;
-  bool powers_off = false;  ///< false: it sleeps in S3, which most BMCs report as off
-  std::optional<actors::ports::Power> power{};  ///< none: nemuri cannot read it
+  bool powers_off = false;              ///< false: it sleeps in S3, which most BMCs report as off
+  std::optional<ports::Power> power{};  ///< none: nemuri cannot read it
 };
 
 enum class Liveness { answers, sleeps, dead, unclear };
@@ -97,10 +72,10 @@ struct HostVerdict {
   std::string why;
 };
 
-HostVerdict judge(const HostFacts& host, const Options& options);
+HostVerdict judge(const HostFacts& host, const RepairOptions& options);
 
 // These are in words.cpp.
 std::string to_text(const Copy& copy);
-std::string to_text(const Step& step, const VmFacts& vm);
+std::string to_text(const RepairStep& step, const VmFacts& vm);
 
-}  // namespace recover
+}  // namespace actors::repair

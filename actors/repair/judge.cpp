@@ -1,10 +1,10 @@
-#include "tools/daemon/recover/judge.h"
+#include "actors/repair/judge.h"
 
 #include <algorithm>
 
-#include "tools/daemon/recover/planner.h"
+#include "actors/repair/planner.h"
 
-namespace recover {
+namespace actors::repair {
 
 namespace {
 
@@ -21,7 +21,7 @@ std::string hosts_of(const Copies& copies) {
 
 class Judge {
  public:
-  Judge(const VmFacts& vm, const Options& options)
+  Judge(const VmFacts& vm, const RepairOptions& options)
       : vm_(vm), options_(options), plan_(vm, options) {}
 
   Verdict verdict() const {
@@ -47,8 +47,7 @@ class Judge {
       return plan_.refuse(
           "may be on {0}, which does not answer. Repair or wake {0}. If it is off for "
           "good, type `nemuri recover {0}`. If it is off, and you recover another host first, type "
-          "`nemuri "
-          "maintenance --no-wait {0}`, and try again.",
+          "`nemuri maintenance --no-wait {0}`, and try again.",
           vm_.silent->text);
     if (vm_.unlisted && complete_.empty() && !options_.host_is_off)
       return plan_.refuse(
@@ -66,7 +65,7 @@ class Judge {
 
   // A paused copy has memory that is older than the disks.
   Verdict runs_twice() const {
-    const Copies running = plan_.where(actors::ports::executes);
+    const Copies running = plan_.where(ports::executes);
     const Copy* kept = find_on(complete_, options_.keep);
     if (kept && !executes(kept->state) && !running.empty())
       return plan_.refuse(
@@ -117,7 +116,7 @@ class Judge {
                   .say("migrates between {}, and has a second copy on {}. {}", hosts_of(parts_),
                        whole.host.text, kCheckDisks)
                   .why,
-              {{Action::discard, whole.host}}};
+              {{RepairAction::discard, whole.host}}};
     return plan_.refuse(
         "is complete on {0}, but is also starting or migrating on {1}. If the copy on "
         "{0} is the right one, add --keep {0}.{2}",
@@ -140,7 +139,7 @@ class Judge {
       return give_up("has incomplete copies on " + hosts +
                      ", and nemuri cannot tell whether they belong together.");
     const Copy &source = *senders_[0], &target = *parts_[parts_[0] == &source ? 1 : 0];
-    if (actors::runs_in_part(target.state)) return in_postcopy(source, target);
+    if (runs_in_part(target.state)) return in_postcopy(source, target);
     return give_up(
         fmt::format("has left {}, but has not begun to run on {}. It may still arrive, "
                     "unless QEMU's log on the source says `postcopy failed to start`.",
@@ -149,7 +148,7 @@ class Judge {
 
   Verdict in_postcopy(const Copy& source, const Copy& target) const {
     const auto move = fmt::format("migration from {} to {}", source.host.text, target.host.text);
-    if (!actors::is_broken(source.state, target.state) && !vm_.stranded)
+    if (!is_broken(source.state, target.state) && !vm_.stranded)
       return plan_.refuse("is in a {} that still works. Wait for the end.", move);
     if (options_.give_up) return give_up("is in a broken " + move + ".");
     if (vm_.ran_elsewhere && !find_on(parts_, options_.keep))
@@ -161,7 +160,7 @@ class Judge {
     return {
         plan_.say("is in a broken {}, and both hosts still have their part of its memory.", move)
             .why,
-        {{Action::resume, target.host, source.host}}};
+        {{RepairAction::resume, target.host, source.host}}};
   }
 
   /// `what`: why nemuri is not sure that the VM is lost.
@@ -174,17 +173,48 @@ class Judge {
   }
 
   const VmFacts& vm_;
-  const Options& options_;
+  const RepairOptions& options_;
   Planner plan_;
   Copies all_ = plan_.where([](DomainState) { return true; });
-  Copies complete_ = plan_.where(actors::ports::runs_here);
-  Copies parts_ = plan_.where(actors::ports::is_part), senders_ = plan_.where(actors::has_switched);
+  Copies complete_ = plan_.where(ports::runs_here);
+  Copies parts_ = plan_.where(ports::is_part), senders_ = plan_.where(has_switched);
 };
 
 }  // namespace
 
-Verdict judge(const VmFacts& vm, const Options& options) {
+Verdict judge(const VmFacts& vm, const RepairOptions& options) {
   return Judge{vm, options}.verdict();
 }
 
-}  // namespace recover
+// If a host that counts as dead is still on, its VMs run twice.
+HostVerdict judge(const HostFacts& host, const RepairOptions& options) {
+  using ports::Power;
+  const auto is = [&](Liveness life, const char* why) {
+    return HostVerdict{life, host.name + why};
+  };
+  if (host.connected && options.host_is_off)
+    return is(Liveness::unclear, " is not off: its libvirt answers.");
+  if (host.connected) return is(Liveness::answers, " answers.");
+  if (host.agent_reports)
+    return is(Liveness::unclear, " is on, because its agent reports. Repair its libvirt.");
+  if (host.wakes)
+    return is(Liveness::unclear,
+              " is being woken. Wait for the result; a maintenance prevents the next attempt.");
+  if (host.power == Power::on)
+    return is(Liveness::unclear, " is on, says its BMC, so its VMs may still run. Switch it off.");
+  if (host.sleeps && !options.host_is_off)
+    return is(Liveness::sleeps, " sleeps, and needs no recovery.");
+  if (host.power == Power::asleep)
+    return is(Liveness::unclear,
+              " is suspended, says its BMC, so its VMs may continue. Switch it off.");
+  if (host.known_dead) return is(Liveness::dead, " already counts as dead.");
+  if (host.power == Power::off && host.powers_off)
+    return is(Liveness::dead, " is off, says its BMC.");
+  if (options.host_is_off)
+    return is(Liveness::dead, " does not answer, and you say that it is off.");
+  return is(Liveness::unclear,
+            " does not answer, but no BMC proves that it is off, so its VMs may still run. Cut its "
+            "power, then add --host-is-off.");
+}
+
+}  // namespace actors::repair

@@ -1,8 +1,8 @@
-#include "tools/daemon/recover/planner.h"
+#include "actors/repair/planner.h"
 
 #include <algorithm>
 
-namespace recover {
+namespace actors::repair {
 
 const Copy* find_on(const Copies& copies, const std::optional<HostId>& host) {
   const auto found = std::ranges::find_if(copies, [&](auto* copy) { return copy->host == host; });
@@ -12,7 +12,7 @@ const Copy* find_on(const Copies& copies, const std::optional<HostId>& host) {
 Verdict Planner::keep_only(const Copy& kept, Verdict out) const {
   if (!kept.persistent && !kept.definition) return unread(kept);
   destroy_all_but(&kept, out);
-  if (!kept.persistent) out.steps.push_back({Action::persist, kept.host, kept.host});
+  if (!kept.persistent) out.steps.push_back({RepairAction::persist, kept.host, kept.host});
   return undefine_all_but(&kept, std::move(out));
 }
 
@@ -20,10 +20,10 @@ Verdict Planner::keep_only(const Copy& kept, Verdict out) const {
 void Planner::destroy_all_but(const Copy* kept, Verdict& out) const {
   for (const bool sends : {false, true})
     for (const Copy* copy : all_)
-      if (copy != kept && !is_gone(copy->state) && actors::has_switched(copy->state) == sends)
-        out.steps.push_back(
-            {is_part(copy->state) && !is_stopped(*copy) ? Action::destroy : Action::discard,
-             copy->host});
+      if (copy != kept && !is_gone(copy->state) && has_switched(copy->state) == sends)
+        out.steps.push_back({is_part(copy->state) && !is_stopped(*copy) ? RepairAction::destroy
+                                                                        : RepairAction::discard,
+                             copy->host});
 }
 
 bool Planner::is_stopped(const Copy& copy) {
@@ -39,7 +39,7 @@ Verdict Planner::undefine_all_but(const Copy* kept, Verdict out) const {
           "has snapshots or checkpoints on {0}, which nemuri does not delete. Remove "
           "them or that definition with virsh on {0}, and try again.",
           copy->host.text);
-    if (!copy->has_snapshots) out.steps.push_back({Action::undefine, copy->host});
+    if (!copy->has_snapshots) out.steps.push_back({RepairAction::undefine, copy->host});
   }
   return out;
 }
@@ -111,7 +111,7 @@ Verdict Planner::use_own(const Copy& best, Verdict out, bool starts) const {
     out.why += fmt::format(" {} has its {}definition; `nemuri start {}` starts it.", host,
                            all_.size() > 1 ? "current " : "", vm_.name);
   out = undefine_all_but(&best, std::move(out));
-  if (starts && !best.saved && !out.refused) out.steps.push_back({Action::start, best.host});
+  if (starts && !best.saved && !out.refused) out.steps.push_back({RepairAction::start, best.host});
   return out;
 }
 
@@ -141,7 +141,8 @@ std::optional<Verdict> Planner::why_not_new(const Copy* best,
 Verdict Planner::use_new(const Copy* best, const std::optional<HostId>& to, Verdict out,
                          bool starts) const {
   if (const auto no = why_not_new(best, to)) return *no;
-  const Step step{starts ? Action::create : Action::define, *to, best ? best->host : HostId{}};
+  const RepairStep step{starts ? RepairAction::create : RepairAction::define, *to,
+                        best ? best->host : HostId{}};
   const bool first = !starts && !find_on(all_, to);
   if (first) out.steps.push_back(step);
   out = undefine_all_but(nullptr, std::move(out));
@@ -149,4 +150,4 @@ Verdict Planner::use_new(const Copy* best, const std::optional<HostId>& to, Verd
   return out;
 }
 
-}  // namespace recover
+}  // namespace actors::repair

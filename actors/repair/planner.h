@@ -3,9 +3,9 @@
 
 #include <fmt/format.h>
 
-#include "tools/daemon/recover/judge.h"
+#include "actors/repair/judge.h"
 
-namespace recover {
+namespace actors::repair {
 
 using Copies = std::vector<const Copy*>;
 
@@ -14,7 +14,7 @@ const Copy* find_on(const Copies& copies, const std::optional<HostId>& host);
 
 class Planner {
  public:
-  Planner(const VmFacts& vm, const Options& options) : vm_(vm), options_(options) {}
+  Planner(const VmFacts& vm, const RepairOptions& options) : vm_(vm), options_(options) {}
 
   Copies where(bool (*is_so)(DomainState)) const {
     Copies out;
@@ -55,9 +55,9 @@ class Planner {
                   bool starts) const;
 
   const VmFacts& vm_;
-  const Options& options_;
+  const RepairOptions& options_;
   Copies all_ = where([](DomainState) { return true; });
-  Copies senders_ = where(actors::has_switched);
+  Copies senders_ = where(has_switched);
 };
 
-}  // namespace recover
+}  // namespace actors::repair

@@ -3,9 +3,9 @@
 
 #include <algorithm>
 
-#include "tools/daemon/recover/judge.h"
+#include "actors/repair/judge.h"
 
-namespace recover {
+namespace actors::repair {
 
 namespace {
 
@@ -34,16 +34,17 @@ const Copy* copy_on(const VmFacts& vm, const HostId& host) {
 }
 
 // The operator must see the disks, because a host may have lied about them.
-std::string with_definition(const Step& step, const VmFacts& vm) {
+std::string with_definition(const RepairStep& step, const VmFacts& vm) {
   const Copy* copy = copy_on(vm, step.from);
-  const Summary definition = (copy ? copy->definition : vm.kept).value_or(Summary{});
+  const DefinitionSummary definition =
+      (copy ? copy->definition : vm.kept).value_or(DefinitionSummary{});
   const HostId& from = copy ? copy->host : vm.kept_from;
   const bool warns = !definition.tie.empty() && from != step.host;
   return fmt::format("as {} last defined it (disks: {}){}", from.text, definition.disks,
                      warns ? "; note that it " + definition.tie : "");
 }
 
-std::string undefine_in_words(const Step& step, const VmFacts& vm) {
+std::string undefine_in_words(const RepairStep& step, const VmFacts& vm) {
   const Copy* copy = copy_on(vm, step.host);
   return fmt::format("remove its definition{} on {}{}", copy->saved ? " and saved memory" : "",
                      step.host.text, is_part(copy->state) ? ", if there is one" : "");
@@ -56,19 +57,20 @@ std::string to_text(const Copy& copy) {
                      copy.definition ? " (disks: " + copy.definition->disks + ")" : "");
 }
 
-std::string to_text(const Step& step, const VmFacts& vm) {
+std::string to_text(const RepairStep& step, const VmFacts& vm) {
   const std::string& host = step.host.text;
   switch (step.action) {
-    case Action::resume: return "resume the migration from " + step.from.text + " to " + host;
-    case Action::destroy: return "destroy the incomplete copy on " + host;
-    case Action::discard: return "destroy the copy on " + host + ", with its memory";
-    case Action::undefine: return undefine_in_words(step, vm);
-    case Action::persist: return "give it a permanent definition on " + host;
-    case Action::define: return "define it on " + host + " " + with_definition(step, vm);
-    case Action::create: return "boot it on " + host + " " + with_definition(step, vm);
-    case Action::start: break;
+    case RepairAction::resume: return "resume the migration from " + step.from.text + " to " + host;
+    case RepairAction::destroy: return "destroy the incomplete copy on " + host;
+    case RepairAction::discard: return "destroy the copy on " + host + ", with its memory";
+    case RepairAction::undefine: return undefine_in_words(step, vm);
+    case RepairAction::persist: return "give it a permanent definition on " + host;
+    case RepairAction::define: return "define it on " + host + " " + with_definition(step, vm);
+    case RepairAction::create: return "boot it on " + host + " " + with_definition(step, vm);
+    case RepairAction::autostart: return "mark it for autostart on " + host;
+    case RepairAction::start: break;
   }
   return "boot it on " + host;
 }
 
-}  // namespace recover
+}  // namespace actors::repair

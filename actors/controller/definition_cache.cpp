@@ -1,0 +1,156 @@
+#include "actors/controller/definition_cache.h"
+
+#include "actors/base/text.h"
+
+namespace actors::repair {
+
+namespace {
+
+constexpr reactor::Duration kScanEvery{1'000}, kReadEvery{60'000};
+constexpr std::chrono::hours kDeletedStays{7 * 24};  // a recovery may have failed half way
+
+bool is_out_of_reach(const KeptDefinition* kept, const Pool& pool) {
+  if (!kept || !pool.hosts.contains(kept->host)) return false;
+  const HostActor& host = pool.hosts.at(kept->host).actor;
+  return host.record().is_dead() || (!host.connected() && host.state() != HostState::asleep);
+}
+
+std::optional<std::string> tie_of(const Vm& vm) {
+  using enum ports::Condition;
+  for (const ports::ResourceStatus& one : vm.attachments.blockers)
+    if (is_local_file(one.condition) || one.condition == local_device)
+      return "it has the local disk " + in_quotes(one.resource.id);
+  return vm.unmovable;
+}
+
+}  // namespace
+
+std::optional<KeptDefinition> definition_of(const VmId& vm, const HostId& host,
+                                            const ports::Description& description) {
+  const auto& [xml, snapshots, persistent, summary] = description;
+  if (!summary || summary->needs.vm != vm) return std::nullopt;
+  const auto flags =
+      std::ranges::count(snapshots, ports::SnapshotKind::autostart, &ports::VmSnapshot::kind);
+  return KeptDefinition{.host = host,
+                        .name = clean_name(summary->needs.name),
+                        .autostart = flags > 0,
+                        .xml = xml,
+                        .summary = *summary};
+}
+
+void DefinitionCache::tick(reactor::Instant now, reactor::Duration wall, const Pool& pool) {
+  if (now >= next_scan_) {
+    next_scan_ = now + kScanEvery;
+    find_due(now, pool);
+    forget_deleted(wall, pool);
+  }
+  for (auto& [host, vms] : due_) {
+    if (vms.empty() || !asked_.insert(host).second) continue;
+    const Wanted wanted = vms.extract(vms.begin()).mapped();
+    reads_[wanted.vm] = {host, pool.inventory.at(wanted.vm).on(host).domain_id, now + kReadEvery};
+    read(pool, host, wanted);
+  }
+}
+
+// The host that has the current definition, if that is clear. No other host may replace it.
+std::optional<HostId> DefinitionCache::host_of(const VmId& id, const VmEntry& vm) const {
+  if (vm.is_followed() || !is_settled(vm)) return std::nullopt;
+  if (vm.runs()) return vm.home;
+  std::vector<HostId> hosts;
+  for (const auto& [host, copy] : vm.copies)
+    if (copy.is_shut_off() && !copy.is_old()) hosts.push_back(host);
+  const KeptDefinition* kept = definitions_.find(id);
+  if (kept && kept->outdated_on && kept->outdated_on != kept->host)
+    std::erase(hosts, *kept->outdated_on);
+  return hosts.size() == 1 ? std::optional{hosts[0]} : std::nullopt;
+}
+
+// While the VM's host is silent, a definition on another host proves nothing.
+void DefinitionCache::find_due(reactor::Instant now, const Pool& pool) {
+  due_.clear();
+  std::erase_if(reads_, [&](const auto& read) {
+    return now >= read.second.again || pool.is_in_repair(read.first);
+  });
+  for (const auto& [id, vm] : pool.inventory.all()) {
+    const auto host = host_of(id, vm);
+    if (!host || !pool.connected(*host) || pool.is_in_repair(id)) continue;
+    if (!vm.runs() && is_out_of_reach(definitions_.find(id), pool)) continue;
+    const auto last = reads_.find(id);
+    if (last != reads_.end() && last->second.host == *host &&
+        last->second.domain_id == vm.on(*host).domain_id)
+      continue;
+    const auto known = pool.vms.find(id);
+    due_[*host][id] = {id, vm.runs(),
+                       known == pool.vms.end() ? std::nullopt : tie_of(known->second)};
+  }
+}
+
+void DefinitionCache::read(const Pool& pool, const HostId& host, const Wanted& wanted) {
+  hypervisor_.describe(host, wanted.vm, [this, &pool, host, wanted](const auto& read) {
+    asked_.erase(host);
+    auto next = read.ok() ? definition_of(wanted.vm, host, read.value()) : std::nullopt;
+    if (!next || pool.is_in_repair(wanted.vm)) return;
+    const KeptDefinition* kept = definitions_.find(wanted.vm);
+    next->runs = wanted.runs;
+    next->unmovable = kept && !wanted.runs ? kept->unmovable : wanted.unmovable;
+    if (kept && (kept->outdated_on != host || (kept->host == host && !wanted.runs)))
+      next->outdated_on = kept->outdated_on;
+    (void)definitions_.put(wanted.vm, *std::move(next));
+  });
+}
+
+// A VM is deleted if its host answers, and no host has it. A lost VM has an operation. The
+// definitions of a removed host stay, because they may be the last ones.
+void DefinitionCache::forget_deleted(reactor::Duration wall, const Pool& pool) {
+  std::vector<VmId> deleted, expired;
+  for (const auto& [vm, kept] : definitions_.all()) {
+    const bool is_known = pool.inventory.all().contains(vm) || pool.is_in_repair(vm);
+    if (is_known || (pool.hosts.contains(kept.host) && !pool.connected(kept.host) && !kept.gone_at))
+      continue;
+    if (!kept.gone_at) deleted.push_back(vm);
+    if (kept.gone_at && wall - *kept.gone_at > kDeletedStays && pool.hosts.contains(kept.host))
+      expired.push_back(vm);
+  }
+  for (const VmId& vm : deleted) {
+    KeptDefinition next = *definitions_.find(vm);
+    next.gone_at = wall;
+    (void)definitions_.put(vm, std::move(next));
+  }
+  for (const VmId& vm : expired)
+    definitions_.drop(vm);
+}
+
+// The pool forgets the VMs of a dead host, so their definitions must say which of them ran.
+reactor::Result<reactor::Unit> DefinitionCache::prepare(const Findings& findings) {
+  for (const Case& one : findings.cases) {
+    const KeptDefinition* kept = definitions_.find(one.vm);
+    const auto step = std::ranges::find_if(one.verdict.steps, &RepairStep::defines);
+    const bool is_new = step != one.verdict.steps.end() && step->from != HostId{};
+    if (!kept && !is_new) continue;
+    KeptDefinition next = is_new ? one.definitions.at(step->from) : *kept;
+    if (kept)
+      std::tie(next.outdated_on, next.unmovable) = std::tie(kept->outdated_on, kept->unmovable);
+    if (findings.declares_dead) next.outdated_on = findings.question.host;
+    if (findings.declares_dead && one.facts.kept_from_dead) next.runs = one.facts.interrupted;
+    if (auto put = definitions_.put(one.vm, std::move(next)); !put.ok() && is_new) return put;
+  }
+  return reactor::Unit{};
+}
+
+// After a takeover, this controller's copy may be older than the one that prepare() has saved.
+void DefinitionCache::use(const VmRepair& vm, const HostId& host, ports::Definition how,
+                          const ports::Done<reactor::Unit>& done) {
+  const KeptDefinition* kept = definitions_.find(vm.id);
+  if (!kept || kept->summary.disks_digest != vm.disks_digest)
+    return done(reactor::Error{reactor::Errc::refused, "this controller lacks that definition"});
+  KeptDefinition moved = *kept;
+  moved.host = host;
+  moved.runs = how == ports::Definition::add;
+  moved.gone_at.reset();
+  hypervisor_.start(host, kept->xml, how, [this, id = vm.id, moved, done](const auto& result) {
+    if (result.ok()) (void)definitions_.put(id, moved);
+    done(result);
+  });
+}
+
+}  // namespace actors::repair

@@ -1,0 +1,53 @@
+// Keeps the definitions of all VMs up to date. It reads a definition when its VM has started,
+// stopped or moved, and again each minute. It asks each host for one definition at a time.
+#pragma once
+#include "actors/policy/repair_plans.h"
+#include "actors/ports/hypervisor.h"
+
+namespace actors::repair {
+
+/// None: the XML is not a definition of this VM.
+std::optional<KeptDefinition> definition_of(const VmId& vm, const HostId& host,
+                                            const ports::Description& description);
+
+class DefinitionCache {
+ public:
+  DefinitionCache(ports::Hypervisor& hypervisor, Definitions& definitions)
+      : hypervisor_(hypervisor), definitions_(definitions) {}
+
+  /// `wall`: the time since 1970.
+  void tick(reactor::Instant now, reactor::Duration wall, const Pool& pool);
+  /// Saves the definitions that the steps will use, before a step removes them from their hosts.
+  /// Errors: refused.
+  reactor::Result<reactor::Unit> prepare(const Findings& findings);
+  /// Defines or starts the VM from its kept definition, if that has the disks which the operator
+  /// saw.
+  void use(const VmRepair& vm, const HostId& host, ports::Definition how,
+           const ports::Done<reactor::Unit>& done);
+
+ private:
+  struct Read {
+    HostId host;
+    std::int64_t domain_id = 0;  ///< 0: the VM is shut off
+    reactor::Instant again{};
+  };
+  struct Wanted {
+    VmId vm;
+    bool runs = false;
+    std::optional<std::string> unmovable;
+  };
+
+  std::optional<HostId> host_of(const VmId& id, const VmEntry& vm) const;
+  void find_due(reactor::Instant now, const Pool& pool);
+  void read(const Pool& pool, const HostId& host, const Wanted& wanted);
+  void forget_deleted(reactor::Duration wall, const Pool& pool);
+
+  ports::Hypervisor& hypervisor_;
+  Definitions& definitions_;
+  std::map<VmId, Read> reads_;
+  std::map<HostId, std::map<VmId, Wanted>> due_;
+  std::set<HostId> asked_;
+  reactor::Instant next_scan_{};
+};
+
+}  // namespace actors::repair

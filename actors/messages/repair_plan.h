@@ -1,0 +1,117 @@
+// The plan of `nemuri recover`. The operator reads it, and sends it back to confirm it. It then is
+// an input, so it has no XML, which may contain passwords. Source: design.md §7 "A repair".
+#pragma once
+
+#include "actors/ports/facts.h"
+
+namespace actors {
+
+using namespace std::string_view_literals;
+
+/// What an operator knows about a broken VM or host. These are the options of `nemuri recover`.
+struct RepairOptions {
+  std::optional<HostId> keep{};  ///< has the right copy or definition
+  std::optional<HostId> on{};    ///< gets a VM that runs nowhere
+  bool give_up = false;          ///< drop the VM's memory
+  bool host_is_off = false;      ///< the operator has cut the host's power
+  static void fields(auto& archive, auto& self) {
+    archive("keep", self.keep)("on", self.on)("give_up", self.give_up);
+    archive("host_is_off", self.host_is_off);
+  }
+};
+
+/// What the operator has asked about.
+struct RepairQuestion {
+  std::optional<HostId> host{};  ///< none: the question is about `vm`
+  VmId vm{};
+  RepairOptions options{};
+  static void fields(auto& archive, auto& self) {
+    archive("host", self.host)("vm", self.vm)("options", self.options);
+  }
+};
+
+enum class RepairAction {
+  resume,    ///< the postcopy from `from` to `host`
+  destroy,   ///< an incomplete copy
+  discard,   ///< a complete copy
+  undefine,  ///< does nothing if the host has no definition
+  persist,   ///< gives a running VM a permanent definition
+  define,
+  create,  ///< defines and starts
+  start,
+  autostart  ///< sets libvirt's flag
+};
+constexpr auto names(RepairAction) {
+  return std::array{"resume"sv, "destroy"sv, "discard"sv, "undefine"sv, "persist"sv,
+                    "define"sv, "create"sv,  "start"sv,   "autostart"sv};
+}
+
+struct RepairStep {
+  RepairAction action{};
+  HostId host{};  ///< where it happens
+  HostId from{};  ///< the host whose definition or memory is used; empty: nemuri's own definition
+  std::string text{};  ///< for people
+  bool destroys() const {
+    return action == RepairAction::destroy || action == RepairAction::discard;
+  }
+  bool defines() const { return action >= RepairAction::persist && action <= RepairAction::create; }
+  bool boots() const { return action == RepairAction::create || action == RepairAction::start; }
+  static void fields(auto& archive, auto& self) {
+    archive("action", self.action)("host", self.host)("from", self.from)("text", self.text);
+  }
+};
+
+/// The VM's domain on one host.
+struct FoundCopy {
+  HostId host{};
+  ports::DomainState state{};
+  std::int64_t domain_id = 0;  ///< changes with each start; 0: it is shut off
+  std::string text{};          ///< the state and the disks, for people
+  static void fields(auto& archive, auto& self) {
+    archive("host", self.host)("state", self.state)("domain_id", self.domain_id)("text", self.text);
+  }
+};
+
+struct VmRepair {
+  VmId id{};
+  std::string name{};
+  std::string why{};     ///< what nemuri has concluded
+  bool refused = false;  ///< nemuri is not sure enough to repair the VM
+  std::vector<FoundCopy> copies{};
+  std::vector<RepairStep> steps{};  ///< what nemuri would do
+  Kib memory{};                     ///< of the definition that a step uses
+  std::string disks_digest{};       ///< of the paths in that definition
+  static void fields(auto& archive, auto& self) {
+    archive("id", self.id)("name", self.name)("why", self.why)("refused", self.refused);
+    archive("copies", self.copies)("steps", self.steps)("memory_kib", self.memory);
+    archive("disks_digest", self.disks_digest);
+  }
+};
+
+/// The output of `nemuri recover --json`.
+struct RepairPlan {
+  static constexpr auto kKind = "plan"sv;
+  RepairQuestion question{};
+  std::optional<std::string> host{};  ///< what nemuri has concluded about the host
+  bool declares_dead = false;         ///< from the first step on, the host counts as dead
+  std::vector<VmRepair> vms{};        ///< for a host, without its healthy VMs
+  bool acts = false;                  ///< there is something to confirm
+  bool refused = false;               ///< something stays broken
+  static void fields(auto& archive, auto& self) {
+    archive("question", self.question)("host", self.host)("declares_dead", self.declares_dead);
+    archive("vms", self.vms)("acts", self.acts)("refused", self.refused);
+  }
+};
+
+/// What the next controller needs to continue a repair.
+struct SavedRepair {
+  RepairPlan plan{};         ///< without the steps and the VMs that are done
+  bool checked = false;      ///< a second look has given the same plan
+  bool failed = false;       ///< a step has failed
+  reactor::Instant until{};  ///< the repair ends if it has made no progress by then
+  static void fields(auto& archive, auto& self) {
+    archive("plan", self.plan)("checked", self.checked)("failed", self.failed)("until", self.until);
+  }
+};
+
+}  // namespace actors

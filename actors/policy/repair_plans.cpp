@@ -1,0 +1,301 @@
+#include "actors/policy/repair_plans.h"
+
+#include <algorithm>
+
+#include "actors/base/json.h"
+#include "actors/base/text.h"
+#include "actors/policy/cluster_view.h"
+#include "actors/pool/start_checks.h"
+
+namespace actors::repair {
+
+namespace {
+
+bool is_dead(const Pool& pool, const HostId& host, const std::optional<HostId>& dead) {
+  const auto found = pool.hosts.find(host);
+  return host == dead || (found != pool.hosts.end() && found->second.actor.record().is_dead());
+}
+
+DefinitionSummary summary_of(const KeptDefinition& definition) {
+  DefinitionSummary out = definition.summary;
+  if (out.tie.empty() && definition.unmovable)
+    out.tie = "is bound to that host: " + *definition.unmovable;
+  return out;
+}
+
+class Assessor {
+ public:
+  Assessor(const Knowledge& known, const Findings& findings)
+      : pool_(known.pool),
+        definitions_(known.definitions),
+        findings_(findings),
+        dead_(findings.life.life == Liveness::dead ? findings.question.host : std::nullopt),
+        cluster_(known.now, pool_) {
+    const std::optional<HostId>& id = findings.question.host;
+    if (!id || !pool_.hosts.contains(*id)) return;
+    const Host& host = pool_.hosts.at(*id);
+    if (host.actor.in_maintenance()) leaving_ = id;
+    if (auto* view = dead_ ? cluster_.find(host) : nullptr) view->usable = false;
+  }
+
+  void judge(Case& one) {
+    if (const KeptDefinition* kept = definitions_.find(one.vm)) add_kept(one, *kept);
+    add_unasked(one);
+    for (Copy& copy : one.facts.copies)
+      add_history(one, copy);
+    add_migration(one);
+    VmFacts& vm = one.facts;
+    std::ranges::sort(vm.copies, {}, &Copy::host);
+    vm.name = vm_word(name_of(one), one.vm);
+    vm.work = work_on(pool_, one.vm, dead_);
+    vm.leaving = was_left_behind(one.vm) ? std::nullopt : leaving_;
+    vm.room = room_for(one);
+    one.verdict = repair::judge(vm, findings_.question.options);
+    reserve(one);
+  }
+
+ private:
+  std::string name_of(const Case& one) const {
+    if (!one.definitions.empty()) return one.definitions.begin()->second.name;
+    const auto& copies = pool_.inventory.at(one.vm).copies;
+    return copies.empty() ? "" : copies.begin()->second.name;
+  }
+
+  // The VM stayed on a dead host, which has returned. That host is not being emptied.
+  bool was_left_behind(const VmId& vm) const {
+    const KeptDefinition* kept = definitions_.find(vm);
+    return !dead_ && kept && kept->outdated_on == kept->host;
+  }
+
+  void add_kept(Case& one, const KeptDefinition& kept) const {
+    VmFacts& vm = one.facts;
+    one.definitions[{}] = kept;
+    vm.kept = summary_of(kept);
+    vm.kept_from = kept.host;
+    if (!pool_.hosts.contains(kept.host)) vm.unlisted = kept.host;
+    vm.kept_from_dead = vm.unlisted || (is_dead(pool_, kept.host, dead_) && !kept.gone_at);
+    vm.interrupted = vm.kept_from_dead && kept.runs;
+  }
+
+  // A sleeping host has the copies that it last reported. nemuri wakes it if it has to.
+  void add_unasked(Case& one) const {
+    for (const auto& [id, host] : pool_.hosts) {
+      const actors::Copy& copy = pool_.inventory.at(one.vm).on(id);
+      if (host.actor.connected()) continue;
+      if (is_dead(pool_, id, dead_)) {
+        if (!is_gone(copy.state)) one.facts.interrupted = true;
+      } else if (may_hide(pool_, host, one.vm) || (copy.is_shut_off() && !can_wake(host))) {
+        one.facts.silent = id;
+      } else if (copy.is_shut_off() && std::ranges::count(one.facts.copies, id, &Copy::host) == 0) {
+        one.facts.copies.push_back({id});
+        if (one.facts.kept_from == id) one.definitions[id] = one.definitions.at({});
+      }
+    }
+  }
+
+  static bool can_wake(const Host& host) {
+    return is_usable(host.actor.state()) && !host.actor.in_maintenance();
+  }
+
+  void add_history(Case& one, Copy& seen) const {
+    const actors::Copy& copy = pool_.inventory.at(one.vm).on(seen.host);
+    const KeptDefinition* kept = definitions_.find(one.vm);
+    const bool returned = kept && kept->outdated_on == seen.host && kept->host != seen.host;
+    seen.old = is_gone(seen.state) && (copy.is_old() || returned);
+    seen.saved |= is_gone(seen.state) && copy.saved && copy.saved != SavedMemory::old_file;
+    seen.in_maintenance =
+        pool_.hosts.contains(seen.host) && pool_.hosts.at(seen.host).actor.in_maintenance();
+    if (copy.is_superseded()) one.facts.ran_elsewhere = true;
+    const auto read = one.definitions.find(seen.host);
+    if (read == one.definitions.end()) return;
+    if (kept && kept->host == seen.host) read->second.unmovable = kept->unmovable;
+    seen.definition = summary_of(read->second);
+  }
+
+  void add_migration(Case& one) const {
+    using ports::SavedStage;
+    const auto& operation = pool_.inventory.at(one.vm).operation;
+    if (!operation) return;
+    VmFacts& vm = one.facts;
+    const Migration* migration = pool_.migration_of(one.vm);
+    vm.stranded = migration && migration->broken();
+    vm.ran_elsewhere |= operation->saved.ran_on || (migration && migration->evidence().ran_on);
+    vm.interrupted |=
+        operation->status == Operation::Status::lost || operation->saved.stage == SavedStage::lost;
+    if (is_over(operation->saved.stage)) return;
+    for (const HostId& end : {operation->saved.source, operation->saved.target}) {
+      if (!pool_.hosts.contains(end)) vm.unlisted = end;
+      vm.interrupted |= vm.unlisted || is_dead(pool_, end, dead_);
+    }
+  }
+
+  static const ports::VmRequirements* needs_of(const Case& one) {
+    return one.definitions.empty() ? nullptr : &one.definitions.begin()->second.summary.needs;
+  }
+
+  // The VM's last host comes first, because it has the VM's local files.
+  std::optional<HostId> room_for(const Case& one) {
+    if (findings_.rooms.contains(one.vm)) return findings_.rooms.at(one.vm);
+    const HostView* last = view_of(one.facts.kept_from);
+    if (last && last->usable) return one.facts.kept_from;
+    const auto* needs = needs_of(one);
+    if (!needs) return std::nullopt;
+    const auto is_off = [](const Copy& copy) { return is_gone(copy.state); };
+    const bool stays_off = !one.facts.interrupted && std::ranges::all_of(one.facts.copies, is_off);
+    const HostView* best = stays_off ? awake_host_for(*needs) : nullptr;
+    if (!best) best = cluster_.place(*needs);
+    return best ? std::optional{best->host->name()} : std::nullopt;
+  }
+
+  // A definition needs no free memory, and is not worth a wake.
+  const HostView* awake_host_for(const ports::VmRequirements& vm) {
+    for (const HostView& view : cluster_.hosts())
+      if (view.awake && view.usable && pool_.min_memory(vm.memory) <= view.max.memory &&
+          !why_not({pool_, *view.host, vm.vm, {}, Asker::planner, nullptr, &vm}))
+        return &view;
+    return nullptr;
+  }
+
+  HostView* view_of(const HostId& host) {
+    return pool_.hosts.contains(host) ? cluster_.find(pool_.hosts.at(host)) : nullptr;
+  }
+
+  // The next VM of the same host must not count on this memory.
+  void reserve(const Case& one) {
+    for (const RepairStep& step : one.verdict.steps) {
+      const auto* needs = step.action == RepairAction::create ? needs_of(one) : nullptr;
+      HostView* view = needs ? view_of(step.host) : nullptr;
+      if (!view) continue;
+      view->memory = view->memory + pool_.min_memory(needs->memory);
+      ++view->vms;
+    }
+  }
+
+  const Pool& pool_;
+  const Definitions& definitions_;
+  const Findings& findings_;
+  std::optional<HostId> dead_, leaving_;
+  ClusterView cluster_;
+};
+
+HostFacts host_facts(const Knowledge& known, const HostId& id, std::optional<ports::Power> power) {
+  const Pool& pool = known.pool;
+  if (!pool.hosts.contains(id)) return {.name = id.text, .wakes = true};  // a reload removed it
+  const Host& host = pool.hosts.at(id);
+  const HostState state = host.actor.state();
+  const auto sampled = host.load.sampled_at();
+  const bool gave_suspend_notice = host.actor.info() &&
+                                   host.actor.record().last_power() != LastPower::may_be_on &&
+                                   host.actor.info()->state == ports::AgentState::down;
+  return {.name = id.text,
+          .connected = host.actor.connected(),
+          .agent_reports = sampled && known.now - *sampled < pool.settings.power.unreachable_after,
+          .sleeps =
+              gave_suspend_notice && (state == HostState::asleep || state == HostState::suspending),
+          .wakes = state == HostState::waking,
+          .known_dead = host.actor.record().is_dead(),
+          .powers_off = host.actor.profile().powers_off(),
+          .power = power};
+}
+
+std::set<VmId> vms_of(const Knowledge& known, const HostId& host, Liveness life) {
+  const Pool& pool = known.pool;
+  std::set<VmId> out = pool.hosts.at(host).copies->all;
+  if (life != Liveness::dead) return out;
+  for (const auto& [id, kept] : known.definitions.all())
+    if (kept.host == host && !kept.gone_at) out.insert(id);
+  for (const auto& [id, vm] : pool.inventory.all())
+    if (vm.operation && vm.operation->ends().has(host) && !is_over(vm.operation->saved.stage))
+      out.insert(id);
+  return out;
+}
+
+VmRepair repair_of(const Case& one) {
+  VmRepair out{one.vm, one.facts.name, one.verdict.why, one.verdict.refused, {}, one.verdict.steps};
+  for (const Copy& copy : one.facts.copies)
+    out.copies.push_back({copy.host, copy.state, copy.domain_id, to_text(copy)});
+  for (const RepairStep& step : one.verdict.steps) {
+    if (!step.defines()) continue;
+    const KeptDefinition& used = one.definitions.at(step.from);
+    out.memory = used.summary.needs.memory;
+    out.disks_digest = used.summary.disks_digest;
+    if (used.autostart) out.steps.push_back({RepairAction::autostart, step.host});
+  }
+  for (RepairStep& step : out.steps)
+    step.text = to_text(step, one.facts);
+  return out;
+}
+
+std::string about_host(const HostVerdict& host, const RepairPlan& plan) {
+  if (plan.declares_dead) return host.why + " nemuri will count it as dead, and no longer wake it.";
+  if (!plan.vms.empty() || host.life == Liveness::sleeps || plan.refused) return host.why;
+  return host.why + " None of its VMs needs a recovery.";
+}
+
+// The text of a copy changes when its host wakes, because nemuri can then read its disks.
+std::string essence_of(RepairPlan plan) {
+  clean_texts(plan);
+  std::string out = plan.declares_dead ? "dead" : "";
+  for (VmRepair& vm : plan.vms) {
+    vm.why.clear();
+    for (FoundCopy& copy : vm.copies)
+      copy.text.clear();
+    if (!vm.steps.empty()) out += json_text(vm);
+  }
+  return out;
+}
+
+}  // namespace
+
+// A migration from or to a dead host never ends by itself.
+Work work_on(const Pool& pool, const VmId& vm, const std::optional<HostId>& dead) {
+  for (const auto& [id, host] : pool.hosts)
+    if (host.starts.contains(vm) && !is_dead(pool, id, dead)) return Work::starts;
+  const Migration* migration = pool.migration_of(vm);
+  if (!migration) return Work::none;
+  const MigrationPlan& plan = migration->plan();
+  if (is_dead(pool, plan.source, dead)) return Work::none;
+  if (migration->phase() == Phase::restarting) return Work::repairs;
+  if (is_dead(pool, plan.target, dead)) return Work::none;
+  if (!migration->broken()) return Work::migrates;
+  return migration->repairs_itself() ? Work::repairs : Work::none;
+}
+
+void open_cases(const Knowledge& known, std::optional<ports::Power> power, Findings& findings) {
+  const auto& [host, vm, options] = findings.question;
+  if (!host) return findings.cases.push_back({vm});
+  const HostFacts facts = host_facts(known, *host, power);
+  findings.life = judge(facts, options);
+  const Liveness life = findings.life.life;
+  findings.declares_dead = life == Liveness::dead && !facts.known_dead;
+  if (life != Liveness::dead && life != Liveness::answers) return;
+  for (const VmId& id : vms_of(known, *host, life))
+    findings.cases.push_back({id});
+}
+
+// A host is not declared dead while another host may hide one of its VMs.
+RepairPlan plan_for(const Knowledge& known, Findings& findings) {
+  const bool of_host = findings.question.host.has_value();
+  RepairPlan out{.question = findings.question,
+                 .declares_dead = findings.declares_dead,
+                 .acts = findings.declares_dead,
+                 .refused = of_host && findings.life.life == Liveness::unclear};
+  Assessor assessor{known, findings};
+  for (Case& one : findings.cases) {
+    assessor.judge(one);
+    const auto& [why, steps, refused] = one.verdict;
+    if (one.facts.silent && findings.life.life == Liveness::dead)
+      return {.question = findings.question, .host = why, .refused = true};
+    out.refused |= refused;
+    out.acts |= !steps.empty();
+    if (!of_host || refused || !steps.empty()) out.vms.push_back(repair_of(one));
+  }
+  if (of_host) out.host = about_host(findings.life, out);
+  return out;
+}
+
+bool does_the_same(RepairPlan one, RepairPlan other) {
+  return essence_of(std::move(one)) == essence_of(std::move(other));
+}
+
+}  // namespace actors::repair

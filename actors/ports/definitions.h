@@ -1,0 +1,59 @@
+// The last known definition of each VM. It outlives a dead host and a restart of the controller.
+// A definition may contain passwords, and its host may have lied.
+#pragma once
+
+#include <map>
+
+#include "actors/ports/preflight.h"
+#include "reactor/result.h"
+#include "reactor/time.h"
+
+namespace actors::ports {
+
+/// What a driver has read from the XML of a definition.
+struct DefinitionSummary {
+  std::string disks{};         ///< their paths, for people; may be cut
+  std::string tie{};           ///< why the VM may not work on another host: "has UEFI variables"
+  std::string disks_digest{};  ///< of all paths
+  VmRequirements needs{};
+};
+
+struct KeptDefinition {
+  HostId host;  ///< where the VM last was
+  std::string name{};
+  bool runs = false, autostart = false;
+  std::optional<std::string> unmovable{};  ///< as the host's agent last reported
+  /// A dead host that may return with an outdated definition.
+  std::optional<HostId> outdated_on{};
+  /// Since 1970: when the VM was found deleted, or its host left conf.yaml.
+  std::optional<reactor::Duration> gone_at{};
+  std::string xml{};  ///< this and `summary` are not in fields()
+  DefinitionSummary summary{};
+  static void fields(auto& archive, auto& self) {
+    archive("host", self.host)("name", self.name)("runs", self.runs)("autostart", self.autostart);
+    archive("unmovable", self.unmovable)("outdated_on", self.outdated_on);
+    archive("gone_at_ms", self.gone_at);
+  }
+};
+
+/// This class keeps them in memory, which is enough for a simulation. The driver also writes files.
+class Definitions {
+ public:
+  virtual ~Definitions() = default;
+  const std::map<VmId, KeptDefinition>& all() const { return all_; }
+  /// Null: none is kept.
+  const KeptDefinition* find(const VmId& vm) const {
+    return all_.contains(vm) ? &all_.at(vm) : nullptr;
+  }
+  /// Errors, which are also logged: refused (the host is over its limit, or the disk fails).
+  virtual reactor::Result<reactor::Unit> put(const VmId& vm, KeptDefinition definition) {
+    all_[vm] = std::move(definition);
+    return reactor::Unit{};
+  }
+  virtual void drop(const VmId& vm) { all_.erase(vm); }
+
+ private:
+  std::map<VmId, KeptDefinition> all_;
+};
+
+}  // namespace actors::ports

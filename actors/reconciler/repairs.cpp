@@ -1,0 +1,104 @@
+#include "actors/reconciler/repairs.h"
+
+namespace actors {
+
+void Repairs::take(const input::RepairAsked& event) {
+  if (pool_.repair) return;
+  pool_.repair.emplace(SavedRepair{.plan = event.plan, .until = context_.now + Repair::kTimeout});
+  progressed(event.plan.vms);
+}
+
+void Repairs::take(const input::Leading& event) {
+  if (!event.repair) return;
+  context_.report_pool({ReasonCode::repair_continued});
+  progressed(pool_.repair.emplace(*event.repair).vms());
+}
+
+void Repairs::take(const input::Searched& event) {
+  if (!event.migration) tell(event);
+}
+
+RepairFacts Repairs::facts() const {
+  RepairFacts out{.may_act = !parts_.guard.why_not_leading() && parts_.guard.seen_all()};
+  for (const HostId& id : pool_.repair->needs_now())
+    if (const Host* host = pool_.find(id); !pool_.connected(id))
+      (host && is_usable(host->actor.state()) ? out.waking : out.silent) = id;
+  const VmRepair* vm = pool_.repair->current();
+  if (!vm) return out;
+  const Host* host = pool_.find(vm->steps.front().host);
+  const Migration* migration = pool_.migration_of(vm->id);
+  out.vm_is_active = pool_.vms.contains(vm->id);
+  out.step_goes_on = migration ? !asks_for_operator(migration->reason().code)
+                               : host && host->starts.contains(vm->id);
+  return out;
+}
+
+void Repairs::tell(const RepairEvent& event) {
+  if (!pool_.repair) return;
+  const auto vm = pool_.repair->current() ? std::optional{*pool_.repair->current()} : std::nullopt;
+  const RepairOutcome outcome = pool_.repair->on(context_.now, facts(), event);
+  if (outcome.line && !vm) context_.report_pool(*outcome.line);
+  if (outcome.line && vm) {
+    const RepairStep& step = vm->steps.front();
+    context_.report(vm->id, step.host, *outcome.line, vm->name);
+    if (outcome.line->code == ReasonCode::repair_step_done && step.action == RepairAction::define)
+      choose_definition(vm->id, step.host);
+  }
+  carry_out(outcome.ask);
+  if (outcome.progressed) progressed(vm ? std::vector{*vm} : std::vector<VmRepair>{});
+  if (!outcome.end) return;
+  context_.report_pool(*outcome.end);
+  progressed(std::exchange(pool_.repair, std::nullopt)->vms());
+}
+
+void Repairs::carry_out(RepairOutcome::Ask ask) {
+  using enum RepairOutcome::Ask;
+  const VmRepair* vm = pool_.repair->current();
+  switch (ask) {
+    case nothing: return;
+    case check_plan: return context_.ask(effect::CheckRepair{});
+    case take_step: return this->take_step(*vm, vm->steps.front());
+    case declare_dead: {
+      const HostId host = pool_.repair->saved().plan.question.host.value_or(HostId{});
+      parts_.hosts.declare_dead(host);
+      return parts_.discovery.forget_copies_if_dead(host);
+    }
+    case search: {
+      effect::Search all{std::nullopt, vm->id, {}};
+      for (const auto& [id, host] : pool_.hosts)
+        if (host.actor.connected()) all.hosts.push_back(id);
+      return context_.ask(std::move(all));
+    }
+  }
+}
+
+void Repairs::take_step(const VmRepair& vm, const RepairStep& step) {
+  if (step.action == RepairAction::resume)
+    return parts_.migrations.resume(vm.id, {step.from, step.host});
+  if (!step.boots()) return context_.ask(effect::RepairCall{{step.host, vm.id}, step.action});
+  choose_definition(vm.id, step.host);
+  if (step.action == RepairAction::start)
+    return parts_.commands.take(input::StartAsked{vm.id, step.host});
+  parts_.commands.take(input::CreateAsked{vm.id, step.host, vm.name, vm.memory});
+}
+
+// All other definitions count as old from now on. An inherited migration would forbid the start, if
+// conf.yaml lacks one of its hosts.
+void Repairs::choose_definition(const VmId& vm, const HostId& host) {
+  if (pool_.inventory.at(vm).runs() || !pool_.find(host)) return;
+  if (pool_.inventory.at(vm).is_inherited()) parts_.migrations.save(vm, std::nullopt);
+  pool_.inventory.end(vm, host);
+}
+
+// `vms` may have entered or left the repair.
+void Repairs::progressed(const std::vector<VmRepair>& vms) {
+  context_.ask(effect::SaveRepair{});
+  const std::set<HostId> needed = pool_.repair ? pool_.repair->hosts() : std::set<HostId>{};
+  for (auto& [id, host] : pool_.hosts)
+    host.in_repair = needed.contains(id);
+  context_.touch_all();
+  for (const VmRepair& vm : vms)
+    if (pool_.vms.contains(vm.id)) parts_.inspector.judge(vm.id);
+}
+
+}  // namespace actors

@@ -1,0 +1,44 @@
+// Delivers events to the repair, and carries out what it asks for. A start goes to VmCommands, and
+// a resume to Migrations, so both have their usual checks. Source: design.md §7 "A repair".
+#pragma once
+
+#include "actors/reconciler/discovery.h"
+#include "actors/reconciler/hosts.h"
+#include "actors/reconciler/vm_commands.h"
+
+namespace actors {
+
+class Repairs {
+ public:
+  struct Parts {
+    const PoolGuard& guard;
+    VmCommands& commands;
+    Inspector& inspector;
+    Migrations& migrations;
+    Hosts& hosts;
+    Discovery& discovery;
+  };
+  Repairs(TurnContext& context, Parts parts)
+      : context_(context), pool_(context.pool), parts_(parts) {}
+
+  void take(const input::RepairAsked& event);
+  void take(const input::Leading& event);
+  void take(const input::Searched& event);
+  void take(const input::RepairCallDone& event) { tell(event); }
+  /// Call this in each turn.
+  void go_on() { tell(reactor::Tick{}); }
+
+ private:
+  RepairFacts facts() const;
+  void tell(const RepairEvent& event);
+  void carry_out(RepairOutcome::Ask ask);
+  void take_step(const VmRepair& vm, const RepairStep& step);
+  void choose_definition(const VmId& vm, const HostId& host);
+  void progressed(const std::vector<VmRepair>& vms);
+
+  TurnContext& context_;
+  Pool& pool_;
+  Parts parts_;
+};
+
+}  // namespace actors
