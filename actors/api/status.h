@@ -246,13 +246,14 @@ struct Status : ControlPlane {
   std::vector<VmStatus> vms{};
   std::vector<InactiveVmStatus> shut_off{};
   std::vector<MigrationStatus> migrations{};
-  std::vector<AlertStatus> alerts{};  ///< those that are open
+  std::vector<AlertStatus> alerts{};    ///< those that are open
+  std::optional<std::string> repair{};  ///< what `nemuri recover` does now
   static void fields(auto& archive, auto& self) {
     ControlPlane::fields(archive, self);
     archive("pool", self.pool)("state", self.state)("why", self.why);
     archive("clears_in_ms", self.clears_in)("dry_run", self.dry_run)("hosts", self.hosts);
     archive("vms", self.vms)("shut_off", self.shut_off)("migrations", self.migrations);
-    archive("alerts", self.alerts);
+    archive("alerts", self.alerts)("repair", self.repair);
   }
 };
 

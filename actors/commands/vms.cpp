@@ -155,6 +155,7 @@ Decision accept(const Context& context, const api::Create& request,
                 const ports::VmRequirements& vm) {
   const auto host = host_for(context.pool, vm, request.to);
   if (!host.ok()) return host.error();
+  if (context.pool.is_in_repair(vm.vm)) return refusal(to_text({ReasonCode::in_repair}));
   Accepted out = until_line(input::CreateAsked{vm.vm, host.value(), vm.name, vm.memory}, vm.vm,
                             host.value(), has_started);
   out.answer.messages = {host.value().text};

@@ -450,6 +450,8 @@ void Controller::carry_out(const effect::CheckRepair& effect) {
 
 void Controller::carry_out(const effect::RepairCall& effect) {
   const auto done = reporter(effect);
+  const VmRepair& vm = *reconciler_.pool().repair.value().current();
+  if (const auto lack = cache_->lacks_definition(vm)) return done(*lack);
   const auto act = [&](ports::DomainAct what) {
     ports_.hypervisor.act({effect.host, effect.vm, what}, done);
   };
@@ -459,8 +461,7 @@ void Controller::carry_out(const effect::RepairCall& effect) {
   if (effect.action == RepairAction::autostart)
     return ports_.hypervisor.restore_snapshots(
         effect.host, effect.vm, {{ports::SnapshotKind::autostart, "flag", {}}}, done);
-  cache_->use(*reconciler_.pool().repair.value().current(), effect.host, ports::Definition::only,
-              done);
+  cache_->use(vm, effect.host, ports::Definition::only, done);
 }
 
 void Controller::carry_out(const effect::SaveRepair& /*effect*/) {

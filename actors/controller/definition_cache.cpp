@@ -138,16 +138,22 @@ reactor::Result<reactor::Unit> DefinitionCache::prepare(const Findings& findings
 }
 
 // After a takeover, this controller's copy may be older than the one that prepare() has saved.
+std::optional<reactor::Error> DefinitionCache::lacks_definition(const VmRepair& vm) const {
+  const KeptDefinition* kept = definitions_.find(vm.id);
+  if (std::ranges::none_of(vm.steps, &RepairStep::defines) ||
+      (kept && kept->summary.disks_digest == vm.disks_digest))
+    return std::nullopt;
+  return reactor::Error{reactor::Errc::refused, "this controller lacks the chosen definition"};
+}
+
 void DefinitionCache::use(const VmRepair& vm, const HostId& host, ports::Definition how,
                           const ports::Done<reactor::Unit>& done) {
-  const KeptDefinition* kept = definitions_.find(vm.id);
-  if (!kept || kept->summary.disks_digest != vm.disks_digest)
-    return done(reactor::Error{reactor::Errc::refused, "this controller lacks that definition"});
-  KeptDefinition moved = *kept;
+  if (const auto lack = lacks_definition(vm)) return done(*lack);
+  KeptDefinition moved = definitions_.all().at(vm.id);
   moved.host = host;
   moved.runs = how == ports::Definition::add;
   moved.gone_at.reset();
-  hypervisor_.start(host, kept->xml, how, [this, id = vm.id, moved, done](const auto& result) {
+  hypervisor_.start(host, moved.xml, how, [this, id = vm.id, moved, done](const auto& result) {
     if (result.ok()) (void)definitions_.put(id, moved);
     done(result);
   });

@@ -20,8 +20,9 @@ class DefinitionCache {
   /// Saves the definitions that the steps will use, before a step removes them from their hosts.
   /// Errors: refused.
   reactor::Result<reactor::Unit> prepare(const Findings& findings);
-  /// Defines or starts the VM from its kept definition, if that has the disks which the operator
-  /// saw.
+  /// Set if a step needs a definition, and the kept one lacks the disks that the operator saw.
+  std::optional<reactor::Error> lacks_definition(const VmRepair& vm) const;
+  /// Defines or starts the VM from its kept definition.
   void use(const VmRepair& vm, const HostId& host, ports::Definition how,
            const ports::Done<reactor::Unit>& done);
 

@@ -46,21 +46,6 @@ constexpr auto names(RepairAction) {
                     "define"sv, "create"sv,  "start"sv,   "autostart"sv};
 }
 
-struct RepairStep {
-  RepairAction action{};
-  HostId host{};  ///< where it happens
-  HostId from{};  ///< the host whose definition or memory is used; empty: nemuri's own definition
-  std::string text{};  ///< for people
-  bool destroys() const {
-    return action == RepairAction::destroy || action == RepairAction::discard;
-  }
-  bool defines() const { return action >= RepairAction::persist && action <= RepairAction::create; }
-  bool boots() const { return action == RepairAction::create || action == RepairAction::start; }
-  static void fields(auto& archive, auto& self) {
-    archive("action", self.action)("host", self.host)("from", self.from)("text", self.text);
-  }
-};
-
 /// The VM's domain on one host.
 struct FoundCopy {
   HostId host{};
@@ -69,6 +54,21 @@ struct FoundCopy {
   std::string text{};          ///< the state and the disks, for people
   static void fields(auto& archive, auto& self) {
     archive("host", self.host)("state", self.state)("domain_id", self.domain_id)("text", self.text);
+  }
+};
+
+struct RepairStep {
+  RepairAction action{};
+  HostId host{};  ///< where it happens
+  HostId from{};  ///< the host whose definition or memory is used; empty: nemuri's own definition
+  std::string text{};  ///< for people
+  bool removes(const FoundCopy& copy) const {
+    return host == copy.host && action >= RepairAction::destroy && action <= RepairAction::undefine;
+  }
+  bool defines() const { return action >= RepairAction::persist && action <= RepairAction::create; }
+  bool boots() const { return action == RepairAction::create || action == RepairAction::start; }
+  static void fields(auto& archive, auto& self) {
+    archive("action", self.action)("host", self.host)("from", self.from)("text", self.text);
   }
 };
 

@@ -34,7 +34,9 @@ struct CallEnded {
   std::optional<reactor::Error> error;
 };
 /// An operator has confirmed that the parts on both hosts are the current VM.
-struct ResumeAsked {};
+struct ResumeAsked {
+  bool third_host_lies = false;  ///< if it has claimed to run the VM
+};
 struct ResumeEnded {
   std::optional<reactor::Error> error;
 };

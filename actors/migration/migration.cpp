@@ -116,9 +116,9 @@ void Migration::record(const StartedElsewhere& event, Context& context) {
   context.ask(MigrationEffect::save_third_host);
 }
 
-void Migration::record(const ResumeAsked& /*event*/, Context& context) {
+void Migration::record(const ResumeAsked& event, Context& context) {
   found_ = Found::confirmed;
-  evidence_.ran_on.reset();
+  if (event.third_host_lies) evidence_.ran_on.reset();
   enter(phase::Recovering{}, {Code::resume_asked}, context);
   poll_soon(context);
 }

@@ -102,7 +102,9 @@ void Migration::step(phase::Recovering& resume, Context& context) {
   const bool unsure =
       found_ == Found::confirmed ||
       (found_ == Found::begun && (evidence_.target.missed_events || resume.tries() > 0));
-  const BothEnds ends{source(), target(), evidence_.source.job, unsure};
+  // An operator does not wait for libvirt's job to end by itself.
+  const BothEnds ends{source(), target(), evidence_.source.job && found_ != Found::confirmed,
+                      unsure};
   take_step(resume, resume.polled(context.now, context.settings, ends), context);
 }
 

@@ -124,6 +124,7 @@ std::string why_not_without_memory(const Pool& pool, const Host& starts, const V
 std::string why_hosts_forbid_start(const Pool& pool, const Host& host, const VmId& vm,
                                    const std::optional<HostId>& other) {
   if (host.limits.foreign_vms.contains(vm)) return to_text({ReasonCode::foreign_vm});
+  if (pool.is_in_repair(vm)) return to_text({ReasonCode::in_repair});
   if (host.actor.in_maintenance())
     return "its host is in maintenance; `nemuri maintenance --end " + host.name().text +
            "` ends that";

@@ -99,7 +99,7 @@ void Migrations::adopt(const VmId& vm, Found found) {
 }
 
 // The operator has confirmed that both parts belong together, so the migration is nemuri's own now.
-void Migrations::resume(const VmId& vm, const Ends& ends) {
+void Migrations::resume(const VmId& vm, const Ends& ends, ResumeAsked event) {
   if (!pool_.connected(ends.source) || !pool_.connected(ends.target)) return;
   if (!pool_.migration_of(vm)) {
     const Copy& copy = pool_.inventory.at(vm).on(ends.source);
@@ -109,7 +109,7 @@ void Migrations::resume(const VmId& vm, const Ends& ends) {
     adopt(vm, Found::under_way);
   }
   const MigrationPlan& plan = pool_.migration_of(vm)->plan();
-  if (plan.source == ends.source && plan.target == ends.target) tell(plan.id, ResumeAsked{});
+  if (plan.source == ends.source && plan.target == ends.target) tell(plan.id, event);
 }
 
 MigrationPlan Migrations::follow(const VmId& vm, const Ends& ends, ports::MigrationMode mode) {

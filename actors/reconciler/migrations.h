@@ -22,7 +22,7 @@ class Migrations {
   /// Follows a migration that an earlier controller started, and tells its VM.
   void adopt(const VmId& vm, Found found);
   /// Resumes a broken postcopy for the repair, also one that somebody else began.
-  void resume(const VmId& vm, const Ends& ends);
+  void resume(const VmId& vm, const Ends& ends, ResumeAsked event);
   /// Changes a migration that this controller does not follow, also in the store. None: drops it.
   void save(const VmId& vm, const std::optional<Operation>& operation);
   void disconnected(const Host& host);

@@ -18,18 +18,26 @@ void Repairs::take(const input::Searched& event) {
   if (!event.migration) tell(event);
 }
 
+// For a new controller, each host is `unreachable` at first. Only a start needs the host's agent.
 RepairFacts Repairs::facts() const {
   RepairFacts out{.may_act = !parts_.guard.why_not_leading() && parts_.guard.seen_all()};
-  for (const HostId& id : pool_.repair->needs_now())
-    if (const Host* host = pool_.find(id); !pool_.connected(id))
-      (host && is_usable(host->actor.state()) ? out.waking : out.silent) = id;
   const VmRepair* vm = pool_.repair->current();
+  const bool boots = vm && vm->steps.front().boots();
+  for (const HostId& id : pool_.repair->needs_now()) {
+    const Host* host = pool_.find(id);
+    if (host && host->actor.connected() && (!boots || host->actor.answers())) continue;
+    const bool may_come = host && (is_usable(host->actor.state()) ||
+                                   context_.now - host->actor.since() < Repair::kStepTimeout);
+    (may_come ? out.awaited : out.silent) = id;
+  }
   if (!vm) return out;
-  const Host* host = pool_.find(vm->steps.front().host);
+  const RepairStep& step = vm->steps.front();
   const Migration* migration = pool_.migration_of(vm->id);
   out.vm_is_active = pool_.vms.contains(vm->id);
-  out.step_goes_on = migration ? !asks_for_operator(migration->reason().code)
-                               : host && host->starts.contains(vm->id);
+  out.step_goes_on =
+      boots ? pool_.find(step.host) && pool_.hosts.at(step.host).starts.contains(vm->id)
+            : migration && !asks_for_operator(migration->reason().code) &&
+                  pool_.connected(step.from) && pool_.connected(step.host);
   return out;
 }
 
@@ -74,7 +82,8 @@ void Repairs::carry_out(RepairOutcome::Ask ask) {
 
 void Repairs::take_step(const VmRepair& vm, const RepairStep& step) {
   if (step.action == RepairAction::resume)
-    return parts_.migrations.resume(vm.id, {step.from, step.host});
+    return parts_.migrations.resume(vm.id, {step.from, step.host},
+                                    {pool_.repair->saved().plan.question.options.keep.has_value()});
   if (!step.boots()) return context_.ask(effect::RepairCall{{step.host, vm.id}, step.action});
   choose_definition(vm.id, step.host);
   if (step.action == RepairAction::start)

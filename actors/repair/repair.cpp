@@ -33,22 +33,24 @@ bool shows_result(RepairAction action, ports::DomainState state) {
   return false;
 }
 
-// The plan relies on this: no copy is new, and each copy that it keeps is still active.
+// The plan relies on this: no copy is new, paused or resumed, and each that it keeps is still
+// there. Only incomplete copies change by themselves.
 std::optional<std::string> what_has_changed(const VmRepair& vm, const input::Searched& found) {
   for (const auto& [host, status] : found.answers) {
+    if (!status || is_gone(status->state)) continue;
     const auto known = std::ranges::find(vm.copies, host, &FoundCopy::host);
-    if (status && !is_gone(status->state) &&
-        (known == vm.copies.end() || known->domain_id != status->domain_id))
+    if (known == vm.copies.end() || known->domain_id != status->domain_id)
       return "somebody has started the VM on " + host.text + " meanwhile";
+    if (runs_here(known->state) && executes(known->state) != executes(status->state))
+      return "its copy on " + host.text + " has stopped or resumed meanwhile";
   }
   for (const FoundCopy& copy : vm.copies) {
-    const auto ends_it = [&](const RepairStep& step) {
-      return step.destroys() && step.host == copy.host;
-    };
-    if (is_gone(copy.state) || std::ranges::any_of(vm.steps, ends_it)) continue;
+    if (std::ranges::any_of(vm.steps, [&](const auto& step) { return step.removes(copy); }))
+      continue;
     const ports::DomainStatus* status = status_on(found, copy.host);
-    if (!status) return copy.host.text + " does not answer";
-    if (is_gone(status->state)) return "its copy on " + copy.host.text + " has ended meanwhile";
+    if (!status && !is_gone(copy.state)) return copy.host.text + " does not answer";
+    if (status && is_gone(status->state) && status->state != copy.state)
+      return "its copy on " + copy.host.text + " has gone meanwhile";
   }
   return std::nullopt;
 }
@@ -67,7 +69,9 @@ RepairOutcome Repair::on(Instant now, const RepairFacts& facts, const RepairEven
   return std::visit([&](const auto& known) { return this->take(now, facts, known); }, event);
 }
 
+// A start that has failed because the journal could not be written is repeated.
 RepairOutcome Repair::take(Instant now, const RepairFacts& facts, const reactor::Tick& /*tick*/) {
+  if (phase_ == Phase::delegated && !facts.step_goes_on && !facts.may_act) phase_ = Phase::waiting;
   if (phase_ == Phase::delegated && !facts.step_goes_on) {
     failure_ = step().boots() ? "it has not started"
                               : "check both hosts and their network, and try again; if nothing "
@@ -83,7 +87,7 @@ RepairOutcome Repair::take(Instant now, const RepairFacts& facts, const reactor:
     return abandon_repair("it has made no progress for " + age_text(kTimeout));
   if (!facts.may_act) return wait(now, "this controller leads and knows all hosts");
   if (facts.silent) return end_step(now, facts.silent->text + " does not answer");
-  if (facts.waking) return wait(now, facts.waking->text + " is awake");
+  if (facts.awaited) return wait(now, facts.awaited->text + " is awake");
   phase_ = saved_.checked ? Phase::searching : Phase::calling;
   return {saved_.checked ? RepairAsk::search : RepairAsk::check_plan};
 }
@@ -95,12 +99,12 @@ RepairOutcome Repair::take(Instant now, const RepairFacts& facts, const input::S
   if (there && shows_result(step().action, there->state)) return end_step(now, std::nullopt);
   if (!there || failure_)
     return end_step(now, failure_.value_or(step().host.text + " does not answer"));
-  if (step().boots() && is_restored(*there)) return wait(now, "libvirt has started the VM");
+  if (step().boots() && is_restored(*there)) return retry(now, "libvirt has started the VM");
   if (const auto change = what_has_changed(*current(), found);
       change && step().action != RepairAction::autostart)
     return end_step(now, change);
   if (step().boots() && facts.vm_is_active)
-    return wait(now, "all hosts confirm that the VM has ended");
+    return retry(now, "all hosts confirm that the VM has ended");
   phase_ =
       step().boots() || step().action == RepairAction::resume ? Phase::delegated : Phase::calling;
   return {RepairAsk::take_step};
@@ -112,7 +116,7 @@ RepairOutcome Repair::take(Instant now, const RepairFacts& /*facts*/,
   if (phase_ != Phase::calling) return {};
   if (!call.failure) return end_step(now, std::nullopt);
   if (call.failure->code == reactor::Errc::busy)
-    return wait(now, "it can try again: " + call.failure->detail);
+    return retry(now, "it can try again: " + call.failure->detail);
   if (!saved_.checked) return end_step(now, call.failure->detail);
   failure_ = call.failure->detail;
   phase_ = Phase::searching;
@@ -126,6 +130,12 @@ RepairOutcome Repair::wait(Instant now, const std::string& for_what) {
   return {.line = Reason{.code = ReasonCode::repair_waits, .detail = for_what}};
 }
 
+RepairOutcome Repair::retry(Instant now, const std::string& when) {
+  if (!retried_since_) retried_since_ = now;
+  if (now - *retried_since_ < kStepTimeout) return wait(now, when);
+  return end_step(now, "it has waited in vain until " + when);
+}
+
 // The check of the plan counts as the first step. After a failure, the other VMs get their turn.
 RepairOutcome Repair::end_step(Instant now, const std::optional<std::string>& failure) {
   if (failure && !saved_.checked) return abandon_repair("nothing was done, because " + *failure);
@@ -133,17 +143,22 @@ RepairOutcome Repair::end_step(Instant now, const std::optional<std::string>& fa
   saved_.until = now + kTimeout;
   saved_.failed |= failure.has_value();
   failure_.reset();
+  retried_since_.reset();
   waits_.clear();
   if (!std::exchange(saved_.checked, true))
     return {saved_.plan.declares_dead ? RepairAsk::declare_dead : RepairAsk::nothing, {}, true};
   Reason line{.code = failure ? ReasonCode::repair_step_failed : ReasonCode::repair_step_done,
               .detail = step().text + (failure ? ": " + *failure : "")};
   VmRepair& vm = saved_.plan.vms.front();
-  std::erase_if(vm.copies,
-                [&](const auto& copy) { return step().destroys() && copy.host == step().host; });
+  std::erase_if(vm.copies, [&](const auto& copy) { return step().removes(copy); });
   vm.steps.erase(vm.steps.begin());
   if (failure || vm.steps.empty()) saved_.plan.vms.erase(vms().begin());
   return {.line = std::move(line), .progressed = true};
+}
+
+std::string Repair::activity() const {
+  if (phase_ == Phase::waiting && !waits_.empty()) return "it waits until " + waits_;
+  return current() ? current()->name + ": " + step().text : "it checks its plan";
 }
 
 bool Repair::does(RepairAction action, const VmId& vm) const {

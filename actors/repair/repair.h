@@ -11,8 +11,8 @@ namespace actors {
 
 /// What the pool knows now. The repair gets this with each event.
 struct RepairFacts {
-  bool may_act = false;                      ///< this controller leads, and has met the hosts
-  std::optional<HostId> waking{}, silent{};  ///< among Repair::needs_now()
+  bool may_act = false;                       ///< this controller leads, and has met the hosts
+  std::optional<HostId> awaited{}, silent{};  ///< among Repair::needs_now()
   bool vm_is_active = false;  ///< the pool still counts the current VM as running or migrating
   bool step_goes_on = false;  ///< a Start or a Migration works on the current step
 };
@@ -30,6 +30,8 @@ class Repair {
  public:
   /// Enough for the boot of a server. A start and a migration have their own limits.
   static constexpr std::chrono::minutes kTimeout{15};
+  /// For a host that does not answer, and for a step that cannot begin. Other VMs wait meanwhile.
+  static constexpr std::chrono::minutes kStepTimeout{2};
 
   Repair() = default;
   explicit Repair(SavedRepair saved);
@@ -46,11 +48,13 @@ class Repair {
   /// The hosts of all steps that are left.
   std::set<HostId> hosts() const;
   std::set<HostId> needs_now() const { return current() ? std::set{step().host} : hosts(); }
+  /// What it does or waits for, for people.
+  std::string activity() const;
   bool consistent() const;
 
   static void fields(auto& archive, auto& self) {
     archive("saved", self.saved_)("phase", self.phase_)("retry_at", self.retry_at_);
-    archive("failure", self.failure_)("waits", self.waits_);
+    archive("failure", self.failure_)("waits", self.waits_)("retried_since", self.retried_since_);
   }
 
  private:
@@ -65,11 +69,13 @@ class Repair {
   RepairOutcome take(reactor::Instant now, const RepairFacts& facts,
                      const input::RepairCallDone& call);
   RepairOutcome wait(reactor::Instant now, const std::string& for_what);
+  RepairOutcome retry(reactor::Instant now, const std::string& when);
   RepairOutcome end_step(reactor::Instant now, const std::optional<std::string>& failure);
 
   SavedRepair saved_;
   Phase phase_ = Phase::waiting;
   reactor::Instant retry_at_{};
+  std::optional<reactor::Instant> retried_since_;
   std::optional<std::string>
       failure_;        ///< counts unless the next search shows that the step is done
   std::string waits_;  ///< what people were last told

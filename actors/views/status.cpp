@@ -254,6 +254,7 @@ api::Status status_of(Instant now, const Reconciler& reconciler) {
     out.why = waits->why;
     out.clears_in = waits->clears_in;
   }
+  if (pool.repair) out.repair = pool.repair->activity();
   out.dry_run = pool.settings.dry_run;
   for (const Host* host : pool.in_order())
     out.hosts.push_back(host_status(now, pool, *host));

@@ -94,7 +94,7 @@ TEST_CASE("repair: the controller or Redis fails at any step: each VM starts onc
        {FaultKind::controller_killed, FaultKind::lease_lost, FaultKind::redis_emptied})
     for (const ReasonCode after :
          {ReasonCode::repair_waits, ReasonCode::declared_dead, ReasonCode::repair_step_done})
-      for (const Duration delay : {3ms, 12ms, 25ms, 300ms}) {
+      for (const Duration delay : {3ms, 12ms, 18ms, 25ms, 300ms}) {
         BrokenPool pool{false};
         INFO(actors::name_of(kind), " ", delay.count(), " ms after ", actors::name_of(after), "\n",
              pool.tail);
@@ -182,9 +182,33 @@ TEST_CASE_FIXTURE(BrokenPool,
   const auto& repair = run.reconciler().pool().repair;
   while (!(repair && repair->current()) && now < Instant{1min})
     wait(1ms);
-  world().end(1, 0, actors::ports::ShutoffReason::crashed);
+  SUBCASE("it has crashed") {
+    world().end(1, 0, actors::ports::ShutoffReason::crashed);
+  }
+  SUBCASE("it is paused") {
+    world().set_state(1, 0, actors::ports::DomainState::paused, false);
+  }
   wait_for(ReasonCode::repair_failed);
   CHECK(world().domain(0, 0) != nullptr);
+}
+
+TEST_CASE_FIXTURE(BrokenPool, "repair: a target is silent for a while") {
+  kill_h1();
+  run.recover(kDeadHost);
+  wait_for(ReasonCode::declared_dead);
+  run.models().fail(FaultKind::agent_dead, {"h3"}, {});
+  fault(FaultKind::controller_killed, "", 5s);
+  wait(1min);
+  CHECK(run.reconciler().pool().repair.value().activity() == "it waits until h3 is awake");
+  SUBCASE("it returns") {
+    run.models().mend(FaultKind::agent_dead, {"h3"});
+    wait_for(ReasonCode::repair_done);
+    CHECK(places() == "a2b3");
+  }
+  SUBCASE("it does not") {
+    wait_for(ReasonCode::repair_failed);
+    CHECK(places() == "a2");
+  }
 }
 
 }  // namespace repair_test

@@ -103,7 +103,8 @@ Result<api::Progress> follow(const std::string& tail_socket, const Sender& send)
     answer = client.ask(api::GetProgress{*progress.operation});
     if (!answer.ok() && answer.error().code == Errc::unreachable)
       return Error{Errc::unreachable,
-                   "the controller has ended, or has too many clients; see nemuri status"};
+                   "the controller has ended, or has too many clients; the work may go on, so see "
+                   "nemuri status"};
   }
   return answer;
 }

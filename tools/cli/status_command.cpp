@@ -94,6 +94,7 @@ class StatusPrinter {
                             actors::as_name(one.vm), one.source.text, one.target.text, one.mode,
                             one.phase, one.age ? ", began " + age_text(*one.age) + " ago" : "",
                             one.last));
+    if (status.repair) paragraph("\n`nemuri recover` is at work: " + *status.repair);
     for (const api::AlertStatus& one : status.alerts)
       paragraph(fmt::format("\nALERT for {}: {} is {}: {}", age_text(one.age),
                             actors::as_name(one.name), name_of(one.alert), one.text));
