@@ -255,6 +255,9 @@ struct Override {
 std::variant<Scenario, config::Faults> read_scenario(std::string_view text,
                                                      const std::vector<Override>& overrides = {},
                                                      const std::string& folder = {});
+/// The keys are those of conf.yaml.
+std::variant<Scenario, config::Faults> with_settings(Scenario scenario,
+                                                     const std::vector<Override>& settings);
 /// An error in an override has no line number. The error names the override instead.
 std::variant<Scenario, config::Faults> load_scenario(const std::string& path,
                                                      const std::vector<Override>& overrides = {});

@@ -117,22 +117,30 @@ TEST_CASE("sim: `nemuri replay` agrees with the journal") {
   CHECK(replay.out.find("skipped") == std::string::npos);
 }
 
-TEST_CASE("sim: a recorded run as a scenario, to try other settings on it") {
+struct WhatIf {
+  int migrations = -1;
+  double hosts_on = 0;
+};
+
+/// Reads the first table of `replay --what-if`.
+WhatIf simulated_again(const Workspace& workspace) {
+  const Ended ended = workspace.run("replay --file result/journal.ndjson --what-if");
+  REQUIRE_MESSAGE(ended.code == 0, ended.errors);
+  std::istringstream row{ended.out.substr(ended.out.find("\npostcopy"))};
+  std::string mode, energy, saved, avoidable, lost;
+  WhatIf out;
+  row >> mode >> energy >> saved >> avoidable >> lost >> out.migrations >> out.hosts_on;
+  return out;
+}
+
+TEST_CASE("sim: the simulation of a recorded run is close to that run") {
   const Workspace workspace;
   workspace.write("small.yaml", kSmall);
   REQUIRE(workspace.run("sim small.yaml --out result").code == 0);
-  const Ended replay = workspace.run("replay --file result/journal.ndjson --scenario again");
-  CHECK(replay.out.find("nemuri sim again") != std::string::npos);
-  CHECK(workspace.read("again/scenario.yaml").find("\"overhead\": \"10%\"") != std::string::npos);
-  const Ended again = workspace.run("sim again --set conf.window=5s --out second");
-  INFO(again.errors);
-  REQUIRE(again.code == 0);
-  const auto then = workspace.runs("result")[0], now = workspace.runs("second")[0];
-  CHECK(now["policy"] == then["policy"]);
-  CHECK(now["migrations"] == then["migrations"]);
-  const double ratio = now["hosts_on_mean"].get<double>() / then["hosts_on_mean"].get<double>();
-  CHECK(ratio > 0.9);
-  CHECK(ratio < 1.1);
+  const auto then = workspace.runs("result")[0];
+  const WhatIf now = simulated_again(workspace);
+  CHECK(then["migrations"] == now.migrations);
+  CHECK(std::abs(now.hosts_on / then["hosts_on_mean"].get<double>() - 1) < 0.1);
 }
 
 TEST_CASE("sim: a recorded run with other settings") {
@@ -177,11 +185,7 @@ TEST_CASE("replay: the simulation of a recorded run keeps its rules, `manage` an
   workspace.write("rules.yaml", kWithRules);
   REQUIRE(workspace.run("sim rules.yaml --no-baselines --out result").code == 0);
   CHECK(workspace.runs("result")[0]["migrations"] == 1);
-  REQUIRE(workspace.run("replay --file result/journal.ndjson --scenario again").code == 0);
-  const Ended again = workspace.run("sim again --no-baselines --no-journal --out second");
-  INFO(again.errors);
-  REQUIRE(again.code == 0);
-  CHECK(workspace.runs("second")[0]["migrations"] == 1);
+  CHECK(simulated_again(workspace).migrations == 1);
 }
 
 TEST_CASE("replay: a difference is shown with its surroundings, and without control characters") {
@@ -229,14 +233,7 @@ TEST_CASE("sim: a recorded dry run is simulated with its moves") {
   const Workspace workspace;
   workspace.write("small.yaml", kSmall);
   REQUIRE(workspace.run("sim small.yaml --set conf.dry_run=true --out result").code == 0);
-  REQUIRE(workspace.run("replay --file result/journal.ndjson --scenario hour").code == 0);
-  CHECK(workspace.read("hour/scenario.yaml").find("dry_run") == std::string::npos);
-  workspace.write("hour/scenario.yaml", "edited");
-  CHECK(workspace.run("replay --file result/journal.ndjson --scenario hour").code == 1);
-  CHECK(workspace.read("hour/scenario.yaml") == "edited");
-  workspace.write("loads.csv.gz", "mine");
-  CHECK(workspace.run("replay --file result/journal.ndjson --scenario .").code == 1);
-  CHECK(workspace.read("loads.csv.gz") == "mine");
+  CHECK(simulated_again(workspace).migrations > 0);
 }
 
 TEST_CASE("sim: a folder that cannot be made is named in the error") {
@@ -244,10 +241,6 @@ TEST_CASE("sim: a folder that cannot be made is named in the error") {
   workspace.write("small.yaml", kSmall);
   CHECK(workspace.run("sim small.yaml --out small.yaml/x")
             .errors.find("small.yaml/x: can't be made") != std::string::npos);
-  REQUIRE(workspace.run("sim small.yaml --out result").code == 0);
-  CHECK(workspace.run("replay --file result/journal.ndjson --scenario small.yaml/x")
-            .errors.find("cannot write scenario.yaml and loads.csv.gz in small.yaml/x") !=
-        std::string::npos);
 }
 
 TEST_CASE("sim: many seeds: rows in their order, the same whatever --jobs") {

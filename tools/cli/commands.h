@@ -61,7 +61,7 @@ struct WakeOptions {
 int wake_them(const WakeOptions& options);
 
 struct ReplayOptions {
-  std::string config = kConfigFile, state_dir, file, save, scenario, policy;
+  std::string config = kConfigFile, state_dir, file, save, policy;
   std::vector<std::string> set;
   bool tail = false;
   TailOptions lines;  ///< which lines --tail prints; its `json` also applies to the result

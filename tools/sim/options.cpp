@@ -141,7 +141,9 @@ std::variant<Scenario, BadUsage> load(const SimOptions& options) {
   const auto overrides = overrides_of(options.set);
   if (const auto* bad = std::get_if<BadUsage>(&overrides)) return *bad;
   const std::string file = scenario_file(options.scenario);
-  auto loaded = drivers::sim::load_scenario(file, std::get<Overrides>(overrides));
+  auto loaded = options.recorded
+                    ? with_settings(*options.recorded, std::get<Overrides>(overrides))
+                    : drivers::sim::load_scenario(file, std::get<Overrides>(overrides));
   if (auto* scenario = std::get_if<Scenario>(&loaded)) {
     scenario->name = scenario_name(options.scenario);
     return std::move(*scenario);

@@ -6,7 +6,9 @@
 namespace tools::sim {
 
 struct SimOptions {
-  std::string scenario;               ///< scenario.yaml or its folder; empty: a random one
+  std::string scenario;  ///< scenario.yaml or its folder; empty: a random one
+  std::optional<drivers::sim::Scenario>
+      recorded;                       ///< replaces that file; `set` changes its settings
   std::optional<std::int64_t> chaos;  ///< random faults a minute
   std::optional<std::int64_t> seed;
   std::string seeds;             ///< a range such as "1..200"; empty: not given

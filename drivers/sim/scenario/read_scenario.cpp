@@ -104,6 +104,17 @@ std::variant<Scenario, config::Faults> read_scenario(std::string_view text,
   }
 }
 
+std::variant<Scenario, config::Faults> with_settings(Scenario scenario,
+                                                     const std::vector<Override>& settings) {
+  YAML::Node conf{YAML::NodeType::Map};
+  if (auto faults = apply(settings, conf); !faults.empty()) return faults;
+  Reading in;
+  in.out = std::move(scenario);
+  read_conf(in, conf);
+  if (in.reader.any_fault()) return std::move(in.reader).take_faults();
+  return std::move(in.out);
+}
+
 std::variant<Scenario, config::Faults> load_scenario(const std::string& path,
                                                      const std::vector<Override>& overrides) {
   const auto text = reactor::read_file(path, 1 << 30);

@@ -10,10 +10,6 @@ namespace tools::cli {
 namespace {
 
 void add_comparisons(CLI::App& command, ReplayOptions& options) {
-  command
-      .add_option("--scenario", options.scenario,
-                  "Also write the recorded loads and settings to this folder, for nemuri sim")
-      ->excludes("--json");
   CLI::Option* what_if =
       command
           .add_flag("--what-if", options.what_if,
@@ -32,8 +28,7 @@ void add_replay(CLI::App& app, int& exit_code) {
   CLI::App& command = add_command(
       app, kStudy, "replay",
       "Repeats the recorded decisions of a controller and reports the first one that differs",
-      "Examples: nemuri replay --what-if --set window=30s\n"
-      "          nemuri replay --scenario hour && nemuri sim hour\n"
+      "Example: nemuri replay --what-if --set window=30s\n"
       "If nemuri's own Redis is down, the command reads a copy of its data in $TMPDIR or /tmp.");
   command.add_option("--file", options->file, "Read a journal that --save wrote, instead of Redis")
       ->check(CLI::ExistingFile);

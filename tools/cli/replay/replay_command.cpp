@@ -18,7 +18,6 @@
 #include "tools/cli/json_output.h"
 #include "tools/cli/replay/journal_source.h"
 #include "tools/cli/replay/recorded_loads.h"
-#include "tools/daemon/simulation_setup.h"
 #include "tools/sim/sim.h"
 
 namespace tools::cli {
@@ -146,32 +145,22 @@ int print_tail(const std::vector<JournalEntry>& entries, const TailOptions& opti
   return fail("replay", "the journal has no line about a VM '" + options.vm + "'");
 }
 
-int make_scenario(const RecordedLoads& loads, std::int64_t migrations, const std::string& folder) {
-  const auto written = loads.write(folder);
-  if (!written.ok()) return fail("replay", written.error().detail);
-  fmt::print("{} migrations were recorded. To compare: nemuri sim {}\n", migrations, folder);
-  return 0;
-}
-
 // Simulates twice: with the recorded settings, then with the new ones. The first run shows how
 // close the simulation is to what really happened.
-int simulate(const RecordedLoads& loads, std::int64_t migrations, const ReplayOptions& options) {
-  const auto folder = daemon::StateFolder::open("");
-  if (!folder.ok()) return fail("replay", folder.error().detail);
-  const std::string path = folder.value()->path();
-  if (const auto written = loads.write(path); !written.ok())
-    return fail("replay", written.error().detail);
+int simulate(const RecordedLoads& loads, const actors::Reconciler* last, std::int64_t migrations,
+             const ReplayOptions& options) {
+  sim::SimOptions now;
+  if (last) now.recorded = loads.scenario(last->pool());
+  if (!now.recorded) return fail("replay", "the journal has no loads");
   fmt::print(
       "What happened: the hosts used {} Ws, there were {} migrations, and VMs lacked {:.1f} s of "
       "CPU\n",
       loads.joules(), migrations, std::chrono::duration<double>{loads.lacked()}.count());
-  sim::SimOptions now;
-  now.scenario = path;
+  now.scenario = now.recorded->name;
   now.journal = false;
   sim::SimOptions then = now;
   then.policy = options.policy;
-  for (const std::string& setting : options.set)
-    then.set.push_back("conf." + setting);
+  then.set = options.set;
   std::puts("\nSimulated with the recorded settings:");
   if (const int code = sim::simulate(now); code != 0) return code;
   std::puts("\nSimulated with yours:");
@@ -179,7 +168,6 @@ int simulate(const RecordedLoads& loads, std::int64_t migrations, const ReplayOp
 }
 
 int run(JournalSource& source, ChosenRuns runs, const ReplayOptions& options) {
-  const bool compares = options.what_if || !options.scenario.empty();
   actors::Replay replay;
   RecordedLoads loads;
   std::int64_t migrations = 0;
@@ -190,7 +178,7 @@ int run(JournalSource& source, ChosenRuns runs, const ReplayOptions& options) {
     const auto different = replay.feed(entry);
     if (!different.ok()) return fail("replay", different.error().detail);
     if (different.value()) return report(*different.value(), options.lines.json);
-    if (!compares || !replay.reconciler()) continue;
+    if (!options.what_if || !replay.reconciler()) continue;
     loads.look(entry.t, replay.reconciler()->pool());
     migrations += std::ranges::count_if(entry.changes, [](const actors::Change& change) {
       return change.kind == actors::ActorKind::migration && change.to == "complete";
@@ -201,8 +189,7 @@ int run(JournalSource& source, ChosenRuns runs, const ReplayOptions& options) {
                 "nothing to replay: the journal has no turn after a full state of the pool. The "
                 "controller adds one at each `snapshot_every`");
   say_identical(replay, runs, options.lines.json);
-  if (options.what_if) return simulate(loads, migrations, options);
-  return compares ? make_scenario(loads, migrations, options.scenario) : 0;
+  return options.what_if ? simulate(loads, replay.reconciler(), migrations, options) : 0;
 }
 
 }  // namespace
