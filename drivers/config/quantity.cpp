@@ -25,6 +25,7 @@ constexpr Unit kBytes[] = {{"GiB", 1 << 30}, {"MiB", 1 << 20}, {"KiB", 1 << 10},
 constexpr Unit kKibibytes[] = {{"TiB", 1 << 30}, {"GiB", 1 << 20}, {"MiB", 1 << 10}, {"KiB", 1}};
 constexpr Unit kRate[] = {{"GiB/s", 1 << 10}, {"MiB/s", 1}};
 constexpr Unit kMilliwatts[] = {{"kW", 1'000'000}, {"W", 1'000}, {"mW", 1}};
+constexpr Unit kMicrocores[] = {{"%", 10'000}};
 constexpr Unit kCount[] = {{"", 1}};
 
 constexpr std::string_view kUnlimited = "unlimited";  // what 0 means for a rate
@@ -35,12 +36,13 @@ struct Kind {
 };
 
 // In the order of Measure.
-constexpr std::array<Kind, 7> kKinds{{{kMilliseconds, "a time such as 500ms, 10s, 5m or 1h"},
+constexpr std::array<Kind, 8> kKinds{{{kMilliseconds, "a time such as 500ms, 10s, 5m or 1h"},
                                       {kPercent, "a share such as 90%"},
                                       {kBytes, "a size such as 512KiB, 4MiB or 1GiB"},
                                       {kKibibytes, "a size such as 512MiB or 4GiB"},
                                       {kRate, "a rate such as 100MiB/s, or 'unlimited'"},
                                       {kMilliwatts, "a power such as 90W"},
+                                      {kMicrocores, "a share of a core such as 40% or 0.05%"},
                                       {kCount, "a whole number"}}};
 
 std::span<const Unit> units(Measure measure) {
@@ -73,14 +75,25 @@ std::string wrong_unit(std::string_view text, std::string_view suffix, Measure m
 
 std::variant<std::int64_t, std::string> parse_quantity(std::string_view text, Measure measure) {
   if (measure == Measure::mebibytes_per_second && text == kUnlimited) return std::int64_t{0};
+  // 89.4W is read as 894 of a unit that is ten times smaller.
+  std::string digits{text};
+  const std::size_t point =
+      measure == Measure::milliwatts || measure == Measure::microcores ? text.find('.') : text.npos;
+  if (point != text.npos) digits.erase(point, 1);
   std::int64_t number = 0;
-  const auto [end, fault] = std::from_chars(text.data(), text.data() + text.size(), number);
+  const auto [end, fault] = std::from_chars(digits.data(), digits.data() + digits.size(), number);
+  const auto length = static_cast<std::size_t>(end - digits.data());
   if (fault == std::errc::result_out_of_range) return quoted(text) + " is too large a number";
-  if (fault != std::errc{}) return quoted(text) + " is not " + std::string{expected(measure)};
-  std::string_view suffix = text.substr(static_cast<std::size_t>(end - text.data()));
+  if (fault != std::errc{} || point == 0 || (point != text.npos && point >= length))
+    return quoted(text) + " is not " + std::string{expected(measure)};
+  std::string_view suffix = std::string_view{digits}.substr(length);
   suffix.remove_prefix(std::min(suffix.find_first_not_of(' '), suffix.size()));
-  for (const Unit& unit : units(measure))
-    if (suffix == unit.suffix) return scaled(number, unit);
+  for (Unit unit : units(measure)) {
+    if (suffix != unit.suffix) continue;
+    for (std::size_t place = point; place < length; ++place)
+      unit.factor /= 10;
+    return unit.factor > 0 ? scaled(number, unit) : quoted(text) + " has too many decimals";
+  }
   return wrong_unit(text, suffix, measure);
 }
 

@@ -1,7 +1,7 @@
-// Whole numbers with a unit, as people write them in conf.yaml: 500ms, 90%, 512MiB, 100MiB/s.
+// Numbers with a unit, as people write them in conf.yaml: 500ms, 90%, 512MiB, 100MiB/s.
 //
-// A unit is always required, also for 0. Fractions are not allowed, because the actors calculate
-// with integers.
+// A unit is always required, also for 0. The actors calculate with integers, so only watts and
+// shares of a core may have a fraction.
 #pragma once
 
 #include <cstdint>
@@ -19,6 +19,7 @@ enum class Measure {
   kibibytes,
   mebibytes_per_second,
   milliwatts,
+  microcores,
   count
 };
 

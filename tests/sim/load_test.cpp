@@ -151,8 +151,7 @@ TEST_CASE("scenario: a value set from outside: what is wrong with it is said of 
   CHECK(set("link.bandwidth_mb_s", "five").find("s: --set link.bandwidth_mb_s=five: ") == 0);
   CHECK(set("hosts.pm9.overhead", "1%").find("no entry of that list is named 'pm9'") !=
         std::string::npos);
-  CHECK(set("hosts.pm0.overhead", "1").find("s: --set hosts.pm0.overhead=1: '1' is not a share") ==
-        0);
+  CHECK(set("hosts.pm0.overhead", "1").find("s: --set hosts.pm0.overhead=1: '1' has no unit") == 0);
   CHECK(set("lenght", "5s").find("s: --set lenght=5s: unknown key") == 0);
   CHECK(set("hosts", "5").find("is not a single value") != std::string::npos);
   CHECK(set("length.max", "5").find("there is nothing below '60s'") != std::string::npos);

@@ -4,7 +4,7 @@
 #include <doctest/doctest.h>
 
 #include "drivers/sim/cpu_share.h"
-#include "drivers/sim/scenario/decimals.h"
+#include "drivers/sim/scenario/reading.h"
 #include "reactor/virtual_loop.h"
 #include "tests/sim/scenario_faults.h"
 
@@ -74,6 +74,10 @@ TEST_CASE("network: a flow with a limit, and what is left of it") {
 }
 
 TEST_CASE("percent: shares of a core down to a millionth, nothing else") {
+  const auto parse_percent = [](const char* text) -> std::optional<Ucores> {
+    Ucores out = 0;
+    return drivers::config::assign({"cpu", share(out)}, text) ? std::nullopt : std::optional{out};
+  };
   CHECK(parse_percent("40%") == 400'000);
   CHECK(parse_percent("0.05%") == 500);
   for (const char* wrong : {"40", "-1%", "0.00001%", ".5%", "1.%", "%", "200000%"}) {

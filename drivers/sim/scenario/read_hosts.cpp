@@ -1,7 +1,6 @@
 #include <utility>
 
 #include "drivers/config/text_rules.h"
-#include "drivers/sim/scenario/decimals.h"
 #include "drivers/sim/scenario/group.h"
 #include "drivers/sim/scenario/reading.h"
 
@@ -25,7 +24,7 @@ void add_host(Reading& in, const YAML::Node& node, const std::string& label, Hos
 void read_host(Reading& in, const YAML::Node& node, const std::string& label) {
   HostModel host;
   host.plan.reads_power = true;
-  std::string overhead = "0%", name;
+  std::string name;
   std::int64_t capacity = 0, count = 1;
   const config::Table table{{"name", Text{&name, bad_pattern}},
                             {"count", Number{&count, Measure::count, 1, kMaxOfAGroup}},
@@ -36,7 +35,7 @@ void read_host(Reading& in, const YAML::Node& node, const std::string& label) {
                             {"cores", Number{&host.cores, Measure::count, 1, kMaxCores}},
                             {"capacity_cores", Number{&capacity, Measure::count, 1, kMaxCores}},
                             {"memory", Number{&host.memory, Measure::kibibytes, 1, kMaxKib}},
-                            {"overhead", Text{&overhead, bad_percent}},
+                            {"overhead", share(host.overhead)},
                             {"asleep", Flag{&host.asleep}},
                             {"s3", Flag{&host.s3}},
                             {"bmc", Flag{&host.plan.reads_power}},
@@ -48,7 +47,6 @@ void read_host(Reading& in, const YAML::Node& node, const std::string& label) {
   if (in.reader.places().contains(label + "role")) in.roles = true;
   check_group(in, node, label, name);
   host.capacity.count = (capacity > 0 ? capacity : host.cores) * kMcoresPerCore;
-  host.overhead = parse_percent(overhead).value_or(0);
   read_power(in, node["watts"], label + "watts", host.power);
   host.plan.watts = actors::ports::Watts::of(host.power);
   for (std::int64_t n = 0; n < count; ++n) {
@@ -66,11 +64,6 @@ void read_hosts(Reading& in, const YAML::Node& root) {
 
 namespace {
 
-// An invalid text was already reported as a fault, so any number will do.
-void take_watts(std::int64_t& milliwatts, const std::string& text) {
-  if (!text.empty()) milliwatts = parse_watts(text).value_or(0);
-}
-
 void read_points(Reading& in, const YAML::Node& node, const std::string& label, PowerModel& power) {
   if (!node.IsSequence() || node.size() < 2)
     return in.reader.fault(
@@ -79,8 +72,8 @@ void read_points(Reading& in, const YAML::Node& node, const std::string& label, 
   power.awake.clear();
   for (const YAML::Node& point : node) {
     const std::string text = point.IsScalar() ? point.Scalar() : std::string{};
-    if (const auto wrong = bad_watts(text)) in.reader.fault(point.Mark(), label, *wrong);
-    power.awake.push_back(parse_watts(text).value_or(0));
+    if (const auto wrong = config::assign({label, watts(power.awake.emplace_back())}, text))
+      in.reader.fault(point.Mark(), label, *wrong);
   }
 }
 
@@ -89,34 +82,26 @@ void read_points(Reading& in, const YAML::Node& node, const std::string& label, 
 void read_power(Reading& in, const YAML::Node& node, const std::string& label, PowerModel& power) {
   if (!node) return;
   if (!node.IsMap()) return in.reader.fault(node.Mark(), label, "is not a section");
-  std::string idle, full, asleep, off, transition;
-  const config::Table table{{"idle", Text{&idle, bad_watts}},
-                            {"full", Text{&full, bad_watts}},
-                            {"asleep", Text{&asleep, bad_watts}},
-                            {"off", Text{&off, bad_watts}},
-                            {"transition", Text{&transition, bad_watts}}};
+  const config::Table table{{"idle", watts(power.awake.front())},
+                            {"full", watts(power.awake.back())},
+                            {"asleep", watts(power.asleep)},
+                            {"off", watts(power.off)},
+                            {"transition", watts(power.transition)}};
   in.reader.map(node, {table, label + ".", "", {"points"}});
-  take_watts(power.awake.front(), idle);
-  take_watts(power.awake.back(), full);
   if (node["points"]) read_points(in, node["points"], label + ".points", power);
-  if (node["points"] && !(idle.empty() && full.empty()))
+  if (node["points"] && (node["idle"] || node["full"]))
     in.reader.fault(node["points"].Mark(), label + ".points",
                     "says what `idle` and `full` say; give either");
-  take_watts(power.asleep, asleep);
-  take_watts(power.off, off);
-  power.transition = power.awake.front();
-  take_watts(power.transition, transition);
+  if (!node["transition"]) power.transition = power.awake.front();
 }
 
 void read_switches(Reading& in, const YAML::Node& root) {
   each(in, root, "switches", [&](const YAML::Node& node, const std::string& label) {
     SwitchModel each;
-    std::string watts;
     const config::Table table{{"name", Text{&each.name, config::bad_name}},
-                              {"watts", Text{&watts, bad_watts}}};
+                              {"watts", watts(each.milliwatts)}};
     in.reader.map(node, {table, label, "", {}});
     need(in, node, label, {"name", "watts"});
-    take_watts(each.milliwatts, watts);
     in.out.switches.push_back(std::move(each));
   });
 }

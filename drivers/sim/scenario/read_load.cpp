@@ -1,7 +1,6 @@
 #include <algorithm>
 
 #include "actors/base/text.h"
-#include "drivers/sim/scenario/decimals.h"
 #include "drivers/sim/scenario/packed_file.h"
 #include "drivers/sim/scenario/reading.h"
 
@@ -23,11 +22,9 @@ constexpr const char* kTooMuch = "is more than its vCPUs can use";
 void read_step(Reading& in, const YAML::Node& node, const Place& place,
                std::vector<LoadStep>& steps) {
   LoadStep step;
-  std::string cpu = "0%";
-  const config::Table table{{"at", time(step.at)}, {"cpu", Text{&cpu, bad_percent}}};
+  const config::Table table{{"at", time(step.at)}, {"cpu", share(step.cpu)}};
   in.reader.map(node, {table, place.label + ".", "", {}});
   need(in, node, place.label + ".", {"at", "cpu"});
-  step.cpu = parse_percent(cpu).value_or(0);
   if (step.cpu > place.max) in.reader.fault(node.Mark(), place.label, kTooMuch);
   if (!steps.empty() && step.at <= steps.back().at)
     in.reader.fault(node.Mark(), place.label, "has steps out of order");
@@ -45,11 +42,6 @@ std::vector<LoadStep> read_steps(Reading& in, const YAML::Node& node, const Plac
   return steps;
 }
 
-// An invalid text was already reported as a fault, so any number will do.
-void take_percent(Ucores& cpu, const std::string& text) {
-  if (!text.empty()) cpu = parse_percent(text).value_or(0);
-}
-
 void check_ranges(Reading& in, const YAML::Node& node, const Place& place, const LoadModes& modes) {
   if (modes.active_from > modes.active_to || modes.idle_from > modes.idle_to ||
       modes.lasts_from > modes.lasts_to)
@@ -62,12 +54,11 @@ void check_ranges(Reading& in, const YAML::Node& node, const Place& place, const
 
 LoadModes read_modes(Reading& in, const YAML::Node& node, const Place& place) {
   LoadModes modes;
-  std::string active_from, active_to, idle_from, idle_to;
   const config::Table table{{"active_share", Number{&modes.active_pct, Measure::percent, 0, 100}},
-                            {"active_from", Text{&active_from, bad_percent}},
-                            {"active_to", Text{&active_to, bad_percent}},
-                            {"idle_from", Text{&idle_from, bad_percent}},
-                            {"idle_to", Text{&idle_to, bad_percent}},
+                            {"active_from", share(modes.active_from)},
+                            {"active_to", share(modes.active_to)},
+                            {"idle_from", share(modes.idle_from)},
+                            {"idle_to", share(modes.idle_to)},
                             {"lasts_from", time(modes.lasts_from)},
                             {"lasts_to", time(modes.lasts_to)},
                             {"work_from", time(modes.work_from)},
@@ -75,10 +66,6 @@ LoadModes read_modes(Reading& in, const YAML::Node& node, const Place& place) {
                             {"work_lasts", time(modes.work_lasts)}};
   in.reader.map(node, {table, place.label + ".", "", {}});
   need(in, node, place.label + ".", {"active_share"});
-  take_percent(modes.active_from, active_from);
-  take_percent(modes.active_to, active_to);
-  take_percent(modes.idle_from, idle_from);
-  take_percent(modes.idle_to, idle_to);
   check_ranges(in, node, place, modes);
   return modes;
 }
@@ -129,7 +116,7 @@ std::optional<std::string> bad_part(const std::string& text) {
 struct TraceEntry {
   LoadTrace load;
   TraceFormat format = TraceFormat::planetlab;
-  std::string full, part = "1/1";
+  std::string part = "1/1";
   std::int64_t row = 0;  ///< row within the part, from 1; 0: all rows
 };
 
@@ -173,11 +160,10 @@ LoadPlan read_trace_load(Reading& in, const YAML::Node& node, const std::string&
   TraceEntry entry;
   const config::Table table{{"format", config::choice_of(entry.format)},
                             {"every", Number{&entry.load.every, Measure::milliseconds, 1, kDay}},
-                            {"full", Text{&entry.full, bad_percent}},
+                            {"full", share(entry.load.full)},
                             {"part", Text{&entry.part, bad_part}},
                             {"row", Number{&entry.row, Measure::count, 1, kMaxRows}}};
   in.reader.map(node, {table, label + ".", "", {"trace"}});
-  entry.load.full = parse_percent(entry.full).value_or(0);
   if (vcpus > 0 && entry.load.full > vcpus * kMcoresPerCore * kUcoresPerMcore)
     in.reader.fault(node.Mark(), label + ".full", "is more than its vCPUs can use");
   LoadPlan plan{entry.load};

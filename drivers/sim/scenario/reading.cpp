@@ -12,6 +12,14 @@ config::Number time(Duration& value) {
   return {&value, config::Measure::milliseconds, 0, kMaxTime};
 }
 
+config::Number share(Ucores& value) {
+  return {&value, config::Measure::microcores, 0, 1'000'000'000};
+}
+
+config::Number watts(std::int64_t& milliwatts) {
+  return {&milliwatts, config::Measure::milliwatts, 0, 1'000'000'000};
+}
+
 void each(Reading& in, const YAML::Node& root, const std::string& key, const Entry& entry) {
   const YAML::Node list = root[key];
   if (!list) return;

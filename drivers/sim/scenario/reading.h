@@ -60,6 +60,9 @@ std::string trace_path(Reading& in, const YAML::Node& node);
 
 /// Describes a key whose value is a time from 0 to 1 000 hours.
 config::Number time(Duration& value);
+/// The same for up to 1 000 cores, in per cent of one core, and for up to 1 MW.
+config::Number share(Ucores& value);
+config::Number watts(std::int64_t& milliwatts);
 /// Calls `entry` for each entry of the list under `key`. An empty list, or an entry that is no map,
 /// is a fault.
 void each(Reading& in, const YAML::Node& root, const std::string& key, const Entry& entry);
