@@ -6,7 +6,6 @@
 
 #include "tests/report/sample.h"
 #include "tools/sim/report/naming.h"
-#include "tools/sim/report/page_data.h"
 
 using namespace tests;
 namespace {

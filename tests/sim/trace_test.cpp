@@ -7,7 +7,6 @@
 #include <cstdio>
 #include <cstdlib>
 
-#include "drivers/sim/scenario/packed_file.h"
 #include "drivers/sim/world.h"
 #include "reactor/virtual_loop.h"
 #include "tests/sim/scenario_faults.h"

@@ -14,7 +14,7 @@
 #include "tools/base/load_config.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/doctor/examination.h"
-#include "tools/cli/doctor/text.h"
+#include "tools/cli/doctor/pool_seen.h"
 #include "tools/cli/socket_client.h"
 
 namespace tools::cli {

@@ -8,7 +8,7 @@
 #include <thread>
 
 #include "drivers/xml/domain_xml.h"
-#include "tools/cli/line_text.h"
+#include "tools/cli/commands.h"
 
 namespace tools::cli {
 

@@ -1,7 +1,6 @@
 #include <utility>
 
 #include "drivers/config/text_rules.h"
-#include "drivers/sim/scenario/group.h"
 #include "drivers/sim/scenario/reading.h"
 
 namespace drivers::sim {

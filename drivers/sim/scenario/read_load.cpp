@@ -1,8 +1,8 @@
 #include <algorithm>
 
 #include "actors/base/text.h"
-#include "drivers/sim/scenario/packed_file.h"
 #include "drivers/sim/scenario/reading.h"
+#include "drivers/sim/scenario/trace.h"
 
 namespace drivers::sim {
 

@@ -1,4 +1,3 @@
-#include "drivers/sim/scenario/group.h"
 #include "drivers/sim/scenario/reading.h"
 
 namespace drivers::sim {

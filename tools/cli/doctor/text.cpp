@@ -1,4 +1,4 @@
-#include "tools/cli/doctor/text.h"
+#include "actors/base/text.h"
 
 #include <fmt/format.h>
 
@@ -6,7 +6,7 @@
 #include <map>
 
 #include "actors/api/protocol.h"
-#include "actors/base/text.h"
+#include "tools/cli/doctor/pool_seen.h"
 
 namespace doctor {
 

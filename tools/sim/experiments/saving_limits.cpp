@@ -1,5 +1,3 @@
-#include "tools/sim/experiments/saving_limits.h"
-
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -7,6 +5,7 @@
 #include "actors/base/text.h"
 #include "actors/policy/rules.h"
 #include "tools/sim/experiments/pool_copy.h"
+#include "tools/sim/experiments/shadow.h"
 
 namespace experiments {
 

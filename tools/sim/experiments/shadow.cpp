@@ -5,7 +5,6 @@
 
 #include "actors/energy/accounts.h"
 #include "tools/sim/experiments/pool_copy.h"
-#include "tools/sim/experiments/saving_limits.h"
 #include "tools/sim/experiments/simulation.h"
 
 namespace experiments {
