@@ -51,7 +51,7 @@ endfunction()
 
 nemuri_tests(reactor reactor)
 nemuri_tests(actors experiments views)
-target_sources(actors_tests PRIVATE actors/fixture.cpp)
+target_sources(actors_tests PRIVATE actors/fixture.cpp actors/sim_cloud.cpp)
 # Their events and facts name the fields that matter to the case.
 target_compile_options(actors_tests PRIVATE -Wno-missing-field-initializers)
 nemuri_tests(config drivers_config)

@@ -6,7 +6,7 @@
 
 #include "actors/reconciler/reconciler.h"
 #include "drivers/sim/models.h"
-#include "drivers/sim/sim_cloud.h"
+#include "tests/actors/sim_cloud.h"
 #include "tests/vm_id.h"
 
 using namespace std::chrono_literals;

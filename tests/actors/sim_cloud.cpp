@@ -1,4 +1,4 @@
-#include "drivers/sim/sim_cloud.h"
+#include "tests/actors/sim_cloud.h"
 
 #include <algorithm>
 
