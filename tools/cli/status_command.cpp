@@ -1,10 +1,10 @@
 // nemuri status and nemuri explain: what a running controller knows now.
 #include <fmt/format.h>
 
+#include "tools/base/text_table.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/json_output.h"
 #include "tools/cli/socket_client.h"
-#include "tools/cli/text_table.h"
 
 namespace tools::cli {
 

@@ -7,6 +7,7 @@
 #include <iterator>
 #include <utility>
 
+#include "tools/base/command.h"
 #include "tools/sim/campaign.h"
 #include "tools/sim/comparison.h"
 #include "tools/sim/pictures.h"
@@ -21,8 +22,6 @@ using experiments::RunSummary;
 
 namespace {
 
-constexpr int kFailed = 1;
-constexpr int kBadUsage = 2;
 constexpr std::size_t kMaxSaid = 10;  // broken rules shown for a run; later ones are effects
 
 void complain(const std::string& text) {

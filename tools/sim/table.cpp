@@ -7,6 +7,7 @@
 #include <functional>
 
 #include "actors/base/fields.h"
+#include "tools/base/text_table.h"
 #include "tools/sim/comparison.h"
 #include "tools/sim/summary.h"
 
@@ -80,9 +81,9 @@ std::optional<report::Spread> spread(const std::vector<RunSummary>& rows, const 
 }
 
 Line heads_of(const std::vector<Column>& shown) {
-  Line out{""};
+  Line out{" "};
   for (const Column& column : shown)
-    out.emplace_back(column.head);
+    out.push_back(std::string{">"} + column.head);
   return out;
 }
 
@@ -113,19 +114,10 @@ void add_paper(const std::vector<RunSummary>& paper, RunKind kind, std::vector<L
   out.push_back(std::move(line));
 }
 
-std::string aligned(const std::vector<Line>& lines) {
-  std::vector<std::size_t> widths(lines.front().size());
-  for (const Line& line : lines)
-    for (std::size_t i = 0; i < line.size(); ++i)
-      widths[i] = std::max(widths[i], line[i].size());
-  std::string out;
-  for (const Line& line : lines) {
-    std::string text = fmt::format("{:<{}}", line[0], widths[0]);
-    for (std::size_t i = 1; i < line.size(); ++i)
-      text += fmt::format("  {:>{}}", line[i], widths[i]);
-    out += text.substr(0, text.find_last_not_of(' ') + 1) + "\n";
-  }
-  return out;
+std::string aligned(TextTable lines) {
+  for (Line& line : lines)
+    line.emplace_back();
+  return to_text(std::move(lines), kAnyWidth);
 }
 
 }  // namespace

@@ -6,6 +6,7 @@
 #include <map>
 
 #include "actors/api/protocol.h"
+#include "tools/base/text_table.h"
 #include "tools/cli/doctor/pool_seen.h"
 
 namespace doctor {
@@ -15,8 +16,6 @@ using actors::name_of;
 using actors::preflight::Finding;
 
 namespace {
-
-constexpr std::size_t kGap = 2;
 
 struct Unseen {
   HostId host{};
@@ -42,37 +41,23 @@ std::string_view word_of(Answer answer) {
   return answer == Answer::unseen ? "?" : name_of(answer);
 }
 
-template <class List, class Text>
-std::size_t width_of(const List& list, std::string_view head, Text text) {
-  std::size_t max = head.size();
-  for (const auto& one : list)
-    max = std::max(max, std::string_view{text(one)}.size());
-  return max + kGap;
-}
-
 std::string table(const PoolSeen& pool, const std::vector<Row>& rows) {
-  const auto vm = width_of(rows, "VM", [](const Row& row) { return as_name(row.name); });
-  const auto on = width_of(rows, "ON", [](const Row& row) { return row.on.text; });
-  const auto column = [](const HostId& host) {
-    return std::max(host.text.size(), std::string_view{"warning"}.size()) + kGap;
-  };
-  std::string out = fmt::format("{:<{}}{:<{}}", "VM", vm, "ON", on);
+  tools::TextTable out{{"VM", "ON"}};
   for (const HostSeen& host : pool.hosts)
-    out += fmt::format("{:<{}}", host.host.text, column(host.host));
+    out.back().push_back(host.host.text);
   for (const Row& row : rows) {
-    out += fmt::format("\n{:<{}}{:<{}}", as_name(row.name), vm, row.on.text, on);
+    out.push_back({as_name(row.name), row.on.text});
     for (const Cell& cell : row.cells)
-      out += fmt::format("{:<{}}", word_of(cell.answer), column(cell.host));
+      out.back().emplace_back(word_of(cell.answer));
   }
-  return out + "\n";
+  return tools::to_text(std::move(out), tools::kAnyWidth);
 }
 
 std::string sleep_modes(const PoolSeen& pool) {
-  const auto wide = width_of(pool.hosts, "", [](const HostSeen& host) { return host.host.text; });
-  std::string out;
+  tools::TextTable out;
   for (const HostSeen& host : pool.hosts)
-    if (!host.sleep.empty()) out += fmt::format("{:<{}}{}\n", host.host.text, wide, host.sleep);
-  return out.empty() ? out : "\n" + out;
+    if (!host.sleep.empty()) out.push_back({host.host.text, host.sleep});
+  return out.empty() ? "" : "\n" + tools::to_text(std::move(out), tools::kAnyWidth);
 }
 
 /// A finding, and all migrations that it affects. Many share one finding, so we print it only once.

@@ -1,11 +1,11 @@
-#include "tools/cli/text_table.h"
+#include "tools/base/text_table.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <utility>
 
-namespace tools::cli {
+namespace tools {
 
 namespace {
 
@@ -57,4 +57,4 @@ std::string to_text(TextTable rows, std::size_t width) {
   return out;
 }
 
-}  // namespace tools::cli
+}  // namespace tools

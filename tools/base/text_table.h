@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-namespace tools::cli {
+namespace tools {
 
 inline constexpr std::size_t kTerminalWidth = 100, kAnyWidth = SIZE_MAX;
 
@@ -21,4 +21,4 @@ using TextTable = std::vector<std::vector<std::string>>;
 /// `width`, it stands below its row.
 std::string to_text(TextTable rows, std::size_t width);
 
-}  // namespace tools::cli
+}  // namespace tools
