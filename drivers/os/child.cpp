@@ -238,4 +238,16 @@ std::string describe(const std::vector<std::string>& argv, const ChildResult& re
   return said.empty() ? out : out + ": " + std::string{said.substr(0, 1'000)};
 }
 
+ChildResult run_and_wait(const Command& command) {
+  reactor::Loop loop;
+  Children children{loop};
+  ChildResult out;
+  children.run(command, [&](ChildResult result) {
+    out = std::move(result);
+    loop.stop();
+  });
+  loop.run();
+  return out;
+}
+
 }  // namespace drivers::os

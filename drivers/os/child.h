@@ -41,6 +41,9 @@ struct Command {
 /// Describes the result for people, such as "/sbin/x: exit status 3: no such host".
 std::string describe(const std::vector<std::string>& argv, const ChildResult& result);
 
+/// Blocks until the program has ended. For programs that have no loop of their own.
+ChildResult run_and_wait(const Command& command);
+
 class Children {
  public:
   using Done = std::function<void(ChildResult)>;

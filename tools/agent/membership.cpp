@@ -40,15 +40,7 @@ std::string pki_file(const std::string& name) {
 /// Returns what the program prints. `input` may be secret.
 Result<std::string> setup_host(std::vector<std::string> argv, std::string input = {}) {
   argv.insert(argv.begin(), path_of("/usr/libexec/nemuri/setup-host"));
-  reactor::Loop loop;
-  drivers::os::Children children{loop};
-  drivers::os::ChildResult result;
-  children.run({argv, reactor::Duration{600'000}, std::move(input)},
-               [&](drivers::os::ChildResult got) {
-                 result = std::move(got);
-                 loop.stop();
-               });
-  loop.run();
+  const auto result = drivers::os::run_and_wait({argv, std::chrono::minutes{10}, std::move(input)});
   if (result.good()) return result.out;
   std::fputs(result.out.c_str(), stdout);
   return Error{Errc::refused, result.err.empty() ? drivers::os::describe(argv, result)

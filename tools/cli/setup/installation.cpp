@@ -55,15 +55,8 @@ std::string unit_of(const std::string& config) {
 }
 
 Result<Unit> control_unit(const std::string& verb, const std::string& unit) {
-  reactor::Loop loop;
-  drivers::os::Children children{loop};
-  bool good = false;
-  children.run({{"systemctl", verb, unit}, reactor::Duration{360'000}}, [&](const auto& result) {
-    good = result.good();
-    loop.stop();
-  });
-  loop.run();
-  if (good) return Unit{};
+  if (drivers::os::run_and_wait({{"systemctl", verb, unit}, std::chrono::minutes{6}}).good())
+    return Unit{};
   return Error{Errc::refused, "cannot " + verb + " the controller; see: journalctl -u " + unit};
 }
 

@@ -1,13 +1,10 @@
 #include "tools/sim/planners/cbc.h"
 
-#include <fcntl.h>
-#include <spawn.h>
-#include <sys/wait.h>
-#include <unistd.h>
-
 #include <filesystem>
 #include <fstream>
 #include <vector>
+
+#include "drivers/os/child.h"
 
 namespace planners {
 
@@ -18,21 +15,8 @@ using reactor::Result;
 
 namespace {
 
-// Waits for the program, and drops its output. True if it succeeded.
 bool run_quietly(std::vector<std::string> words) {
-  std::vector<char*> argv;
-  argv.reserve(words.size() + 1);
-  for (std::string& word : words)
-    argv.push_back(word.data());
-  argv.push_back(nullptr);
-  posix_spawn_file_actions_t files;
-  ::posix_spawn_file_actions_init(&files);
-  for (const int descriptor : {STDIN_FILENO, STDOUT_FILENO})
-    ::posix_spawn_file_actions_addopen(&files, descriptor, "/dev/null", O_RDWR, 0);
-  pid_t pid = 0;
-  int status = ::posix_spawnp(&pid, argv[0], &files, nullptr, argv.data(), environ);
-  ::posix_spawn_file_actions_destroy(&files);
-  return status == 0 && ::waitpid(pid, &status, 0) == pid && status == 0;
+  return drivers::os::run_and_wait({std::move(words), std::chrono::hours{1}}).good();
 }
 
 // The first line is the status. Each other line has an index, a name, a value and a cost.
