@@ -100,12 +100,6 @@ bool keep_alive(virConnectPtr conn) {
 
 }  // namespace
 
-VmId id_of(virDomainPtr domain) {
-  std::array<char, VIR_UUID_STRING_BUFLEN> text{};
-  if (virDomainGetUUIDString(domain, text.data()) != 0) return {};
-  return VmId::parse(text.data()).value_or(VmId{});
-}
-
 Fault last_fault() {
   const virErrorPtr error = virGetLastError();
   if (error == nullptr || error->message == nullptr) return {0, "no reason given"};

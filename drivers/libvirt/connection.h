@@ -28,9 +28,6 @@ struct Fault {
 };
 Fault last_fault();
 
-/// The UUID of the domain. Empty: libvirt cannot tell it.
-actors::VmId id_of(virDomainPtr domain);
-
 /// Builds an error with the text "<tried>: libvirt says: <fault>: <what_to_do>".
 reactor::Error failed(reactor::Errc code, std::string_view tried, const Fault& fault,
                       std::string_view what_to_do);

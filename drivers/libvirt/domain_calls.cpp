@@ -138,24 +138,11 @@ std::string on(std::string_view what, const VmId& vm) {
 Domain::Domain(const Conn& conn, const VmId& vm)
     : Domain(virDomainLookupByUUIDString(conn.get(), vm.text().c_str())) {}
 
-// libvirt returns the count that the host claims, even if the array is shorter. So only the null at
-// the end of the array counts.
-std::optional<std::vector<Domain>> all_domains(const Conn& conn, unsigned flags) {
-  virDomainPtr* array = nullptr;
-  const bool listed = virConnectListAllDomains(conn.get(), &array, flags) >= 0;
-  std::vector<Domain> out;
-  for (virDomainPtr* one = array; one != nullptr && *one != nullptr; ++one)
-    out.emplace_back(*one);
-  std::free(array);  // NOLINT(cppcoreguidelines-no-malloc): libvirt's malloc
-  if (!listed) return std::nullopt;
-  return out;
-}
-
 Result<HostDomains> list(const Conn& conn) {
-  const auto domains = all_domains(conn, 0);
+  const auto domains = all_domains(conn.get(), 0);
   if (!domains) return unreachable("listing domains");
   HostDomains out{machine_of(conn), {}};
-  for (const Domain& domain : *domains)
+  for (const auto& domain : *domains)
     if (auto one = look(domain.get())) out.domains.push_back(std::move(*one));
   if (!alive(conn)) return unreachable("looking at all domains");
   std::ranges::sort(out.domains, {}, &DomainStatus::vm);

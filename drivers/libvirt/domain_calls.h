@@ -25,9 +25,6 @@ class Domain {
   std::unique_ptr<virDomain, int (*)(virDomainPtr)> domain_;
 };
 
-/// Lists domains with virConnectListAllDomains(). Returns none on failure; see last_fault().
-std::optional<std::vector<Domain>> all_domains(const Conn& conn, unsigned flags);
-
 /// All domains, running or not, in the order of their ids. Errors: unreachable.
 reactor::Result<actors::ports::HostDomains> list(const Conn& conn);
 

@@ -140,11 +140,11 @@ struct Callbacks {
   }
 };
 
-EventLoop::EventLoop(reactor::Loop& loop) : uv_(loop.uv()), wake_(new uv_async_t) {
+EventLoop::EventLoop(reactor::Loop& loop) : loop_(loop), wake_(new uv_async_t) {
   std::signal(SIGPIPE, SIG_IGN);  // libvirt writes to sockets whose other end has gone
   wake_->data = this;
   const auto woken = [](uv_async_t* h) { static_cast<EventLoop*>(h->data)->carry_out(); };
-  INVARIANT(uv_async_init(uv_, wake_, woken) == 0);
+  INVARIANT(uv_async_init(loop_.uv(), wake_, woken) == 0);
   {
     const std::lock_guard lock{mutex};
     INVARIANT(the_loop == nullptr);
@@ -170,8 +170,6 @@ EventLoop::~EventLoop() {
     close_and_delete(poll);
   for (const auto& [id, watch] : watches_)
     close(watch.own);
-  for (const auto& [id, timer] : timers_)
-    close_and_delete(timer);
   uv_close(reinterpret_cast<uv_handle_t*>(wake_),
            [](uv_handle_t* h) { delete reinterpret_cast<uv_async_t*>(h); });
 }
@@ -277,7 +275,7 @@ void EventLoop::carry_out_watch(const Request& request) {
 
 EventLoop::Poll* EventLoop::new_poll(int id, int own) {
   auto poll = std::make_unique<Poll>();
-  const int status = uv_poll_init(uv_, &poll->handle, own);
+  const int status = uv_poll_init(loop_.uv(), &poll->handle, own);
   if (status != 0) {
     log::error("libvirt: cannot watch a descriptor: {}", uv_strerror(status));
     return nullptr;
@@ -309,32 +307,17 @@ void EventLoop::ready(int id, int status, int events) {
 }
 
 void EventLoop::carry_out_timeout(const Request& request) {
-  Timer*& timer = timers_.try_emplace(request.id, nullptr).first->second;
-  if (request.removed) {
-    if (timer != nullptr) close_and_delete(timer);
-    timers_.erase(request.id);
-    return;
-  }
-  if (timer == nullptr) {
-    timer = new Timer{.handle = {}, .owner = this, .id = request.id};
-    uv_timer_init(uv_, &timer->handle);
-    timer->handle.data = timer;
-  }
+  if (request.removed) return void(timers_.erase(request.id));
+  reactor::Timer& timer =
+      timers_.try_emplace(request.id, loop_, [this, id = request.id] { due(id); }).first->second;
   int every_ms = -1;
   {
     const std::lock_guard lock{mutex};
     const auto found = timeouts_.find(request.id);
     if (found != timeouts_.end()) every_ms = found->second.every_ms;
   }
-  const auto call = [](uv_timer_t* h) {
-    const auto* due_timer = static_cast<Timer*>(h->data);
-    due_timer->owner->due(due_timer->id);
-  };
-  const auto ms = static_cast<std::uint64_t>(std::max(every_ms, 0));
-  if (every_ms < 0)
-    uv_timer_stop(&timer->handle);
-  else
-    uv_timer_start(&timer->handle, call, ms, std::max<std::uint64_t>(ms, 1));
+  if (every_ms < 0) return timer.stop();
+  timer.start(reactor::Duration{every_ms}, reactor::Duration{std::max(every_ms, 1)});
 }
 
 void EventLoop::due(int id) {

@@ -20,6 +20,7 @@
 #include <vector>
 
 #include "reactor/loop.h"
+#include "reactor/timer.h"
 
 namespace drivers::libvirt {
 
@@ -97,11 +98,6 @@ class EventLoop {
     EventLoop* owner = nullptr;
     int id = 0;
   };
-  struct Timer {
-    uv_timer_t handle{};
-    EventLoop* owner = nullptr;
-    int id = 0;
-  };
 
   // From any thread, under the mutex.
   int add_watch(int fd, int events, virEventHandleCallback call, Freed opaque);
@@ -122,10 +118,10 @@ class EventLoop {
   void ready(int id, int status, int events);
   void due(int id);
 
-  uv_loop_t* uv_;
+  reactor::Loop& loop_;
   uv_async_t* wake_;
-  std::map<int, Poll*> polls_;    ///< by the watch's id; libuv's close callback frees them
-  std::map<int, Timer*> timers_;  ///< by the timeout's id; freed like polls_
+  std::map<int, Poll*> polls_;            ///< by the watch's id; libuv's close callback frees them
+  std::map<int, reactor::Timer> timers_;  ///< by the timeout's id; freed like polls_
 
   // Under the mutex.
   std::map<int, Watch> watches_;

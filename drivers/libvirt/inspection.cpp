@@ -72,10 +72,10 @@ void read_memory(const Conn& conn, HostCapabilities& into) {
 }
 
 void read_defined(const Conn& conn, HostCapabilities& into) {
-  const auto domains = all_domains(conn, VIR_CONNECT_LIST_DOMAINS_INACTIVE);
+  const auto domains = all_domains(conn.get(), VIR_CONNECT_LIST_DOMAINS_INACTIVE);
   if (!domains) return;
   Budget budget;
-  for (const Domain& domain : *domains) {
+  for (const auto& domain : *domains) {
     if (budget.is_spent()) return;
     DefinedDomain one{id_of(domain.get()), virDomainGetName(domain.get()),
                       virDomainIsPersistent(domain.get()) != 0,

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "actors/base/text.h"
+#include "reactor/timer.h"
 
 namespace drivers::libvirt {
 
@@ -49,7 +50,7 @@ std::optional<Endpoint> endpoint_of(const std::string& uri) {
   return split(authority, transport == "tcp" ? kTcpPort : kTlsPort);
 }
 
-/// Lives on the heap until libuv has closed both handles.
+/// Lives on the heap until libuv has closed its socket.
 struct Reach::Question {
   Reach* reach = nullptr;  ///< null: already answered
   std::function<void(bool)> done;
@@ -58,8 +59,7 @@ struct Reach::Question {
   std::shared_ptr<Question*> self{};  ///< a name lookup may outlive the question
   uv_tcp_t socket{};
   uv_connect_t connect{};
-  uv_timer_t timer{};
-  int held = 2;
+  reactor::Timer timer{reach->loop_, [this] { answer(*this, silent); }};
 };
 
 Reach::~Reach() {
@@ -74,10 +74,9 @@ void Reach::ask(const std::string& asker, const Endpoint& endpoint, reactor::Dur
   auto* question = new Question{.reach = this, .done = std::move(done)};
   open_.insert(question);
   question->self = std::make_shared<Question*>(question);
-  question->socket.data = question->connect.data = question->timer.data = question;
+  question->socket.data = question->connect.data = question;
   question->port = static_cast<int>(actors::to_number(endpoint.port, 0, UINT16_MAX).value_or(0));
   uv_tcp_init(loop_.uv(), &question->socket);
-  uv_timer_init(loop_.uv(), &question->timer);
   answer_after(limit, *question, true);
   if (reactor::is_address(endpoint.host)) return connect(*question, endpoint.host);
   reactor::Resolver& resolver = resolvers_.try_emplace(asker, loop_).first->second;
@@ -104,11 +103,7 @@ void Reach::connect(Question& question, const std::string& address) {
 
 void Reach::answer_after(reactor::Duration time, Question& question, bool silent) {
   question.silent = silent;
-  const auto fired = [](uv_timer_t* h) {
-    auto& asked = *static_cast<Question*>(h->data);
-    answer(asked, asked.silent);
-  };
-  uv_timer_start(&question.timer, fired, static_cast<std::uint64_t>(time.count()), 0);
+  question.timer.start(time);
 }
 
 void Reach::answer(Question& question, bool silent) {
@@ -116,15 +111,11 @@ void Reach::answer(Question& question, bool silent) {
   question.reach->open_.erase(&question);
   question.reach = nullptr;
   question.self.reset();
-  const auto closed = [](uv_handle_t* h) { let_go(static_cast<Question*>(h->data)); };
+  const auto closed = [](uv_handle_t* h) { delete static_cast<Question*>(h->data); };
   uv_close(reinterpret_cast<uv_handle_t*>(&question.socket), closed);
-  uv_close(reinterpret_cast<uv_handle_t*>(&question.timer), closed);
+  question.timer.stop();
   const auto done = std::exchange(question.done, nullptr);
   if (done) done(silent);
-}
-
-void Reach::let_go(Question* question) {
-  if (--question->held == 0) delete question;
 }
 
 }  // namespace drivers::libvirt

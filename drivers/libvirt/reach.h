@@ -47,7 +47,6 @@ class Reach {
   static void connect(Question& question, const std::string& address);
   static void answer_after(reactor::Duration time, Question& question, bool silent);
   static void answer(Question& question, bool silent);
-  static void let_go(Question* question);
 
   reactor::Loop& loop_;
   std::map<std::string, reactor::Resolver> resolvers_;  ///< by asker

@@ -4,6 +4,8 @@
 #include <array>
 #include <utility>
 
+#include "drivers/libvirt_objects.h"
+
 namespace tools::agent {
 
 namespace {
@@ -38,9 +40,7 @@ std::optional<std::int64_t> cpu_wait_us(const virDomainStatsRecord& record) {
 
 DomainCounters counters_of(const virDomainStatsRecord& record) {
   DomainCounters counters;
-  std::array<char, VIR_UUID_STRING_BUFLEN> uuid{};
-  virDomainGetUUIDString(record.dom, uuid.data());
-  counters.vm = actors::VmId::parse(uuid.data()).value_or(actors::VmId{});
+  counters.vm = drivers::id_of(record.dom);
   counters.name = virDomainGetName(record.dom);
   counters.vcpus = static_cast<std::int32_t>(number(record, "vcpu.current").value_or(0));
   counters.max_memory = {number(record, "balloon.maximum").value_or(0)};

@@ -8,6 +8,7 @@
 #include <filesystem>
 
 #include "actors/base/text.h"
+#include "drivers/libvirt_objects.h"
 #include "tools/agent/files.h"
 
 namespace tools::agent {
@@ -135,9 +136,7 @@ reactor::Result<VmIoCounters> read_vm_io(virConnectPtr connection) {
   VmIoCounters all;
   const reactor::Duration t = boottime();
   for (int i = 0; i < count; ++i) {
-    std::array<char, VIR_UUID_STRING_BUFLEN> uuid{};
-    virDomainGetUUIDString(records[i]->dom, uuid.data());
-    IoCounters& counters = all[actors::VmId::parse(uuid.data()).value_or(actors::VmId{})];
+    IoCounters& counters = all[drivers::id_of(records[i]->dom)];
     counters.t = t;
     add_vm_interfaces(*records[i], counters);
     add_vm_disks(records[i]->dom, counters);

@@ -28,33 +28,6 @@ using reactor::Result;
 constexpr auto kFirstPause = 500ms, kMaxPause = 10'000ms;
 constexpr std::size_t kProbesAtOnce = 4, kProbesWaiting = 16;
 
-std::string last_error() {
-  const virError* error = virGetLastError();
-  return error != nullptr && error->message != nullptr ? error->message : "no error was given";
-}
-
-/// Owns the array of virConnectListAllDomains() and its domains.
-class Domains {
- public:
-  explicit Domains(virConnectPtr connection)
-      : count_(virConnectListAllDomains(connection, &list_, VIR_CONNECT_LIST_DOMAINS_ACTIVE)) {}
-  ~Domains() {
-    for (virDomainPtr domain : *this)
-      virDomainFree(domain);
-    std::free(list_);
-  }
-  Domains(const Domains&) = delete;
-  Domains& operator=(const Domains&) = delete;
-
-  bool good() const { return count_ >= 0; }
-  virDomainPtr* begin() const { return list_; }
-  virDomainPtr* end() const { return count_ > 0 ? list_ + count_ : list_; }
-
- private:
-  virDomainPtr* list_ = nullptr;
-  int count_;
-};
-
 // On the target, an incoming precopy looks like a postcopy that has not switched yet. Only the
 // source shows the difference, and the controller has checked the source. A postcopy that libvirt
 // reports as failed also counts, because its QEMU may not have noticed the failure.
@@ -113,7 +86,7 @@ Result<ProbeResult> answer_probe(virConnectPtr connection, Prober& prober, const
   if (!probe.vm) return ProbeResult{.resources = prober.answer(connection, probe)};
   const drivers::Owned<virDomain> domain{
       virDomainLookupByUUIDString(connection, probe.vm->text().c_str()), virDomainFree};
-  if (!domain) return ProbeResult{.unmovable = last_error()};
+  if (!domain) return ProbeResult{.unmovable = virGetLastErrorMessage()};
   Definitions definitions = definitions_of(domain.get());
   definitions.snapshots = external_snapshots_of(domain.get());
   return Inspection{prober, connection}.all_of(definitions);
@@ -122,22 +95,23 @@ Result<ProbeResult> answer_probe(virConnectPtr connection, Prober& prober, const
 Result<Inventory> read_inventories(virConnectPtr connection, Prober& prober) {
   auto autostart = pending_autostart(connection, prober.settings().state_dir);
   std::string machine = read_machine(connection);
-  const Domains domains{connection};
-  if (!domains.good()) return Error{Errc::unreachable, "listing the domains"};
+  const auto domains = drivers::all_domains(connection, VIR_CONNECT_LIST_DOMAINS_ACTIVE);
+  if (!domains) return Error{Errc::unreachable, "listing the domains"};
   std::vector<InventoryVm> inventory;
   Inspection inspection{prober, connection};
-  for (virDomainPtr domain : domains)  // a domain may have ended meanwhile
-    if (auto vm = inspection.summary(definitions_of(domain))) inventory.push_back(*std::move(vm));
+  for (const auto& domain : *domains)  // a domain may have ended meanwhile
+    if (auto vm = inspection.summary(definitions_of(domain.get())))
+      inventory.push_back(*std::move(vm));
   std::ranges::sort(inventory, {}, &InventoryVm::vm);
   return Inventory{std::move(machine), std::move(inventory), std::move(autostart)};
 }
 
 Result<std::vector<std::string>> read_residents(virConnectPtr connection) {
-  const Domains domains{connection};
-  if (!domains.good()) return Error{Errc::unreachable, "listing the domains"};
+  const auto domains = drivers::all_domains(connection, VIR_CONNECT_LIST_DOMAINS_ACTIVE);
+  if (!domains) return Error{Errc::unreachable, "listing the domains"};
   std::vector<std::string> residents;
-  for (virDomainPtr domain : domains)
-    residents.push_back(resident(domain));
+  for (const auto& domain : *domains)
+    residents.push_back(resident(domain.get()));
   return residents;
 }
 
@@ -263,14 +237,16 @@ Result<LocalLibvirt::Connection> LocalLibvirt::open() {
   if (!connection) {
     next_try_ = now + pause_;
     pause_ = std::min<std::chrono::milliseconds>(pause_ * 2, kMaxPause);
-    return Error{Errc::unreachable, "connecting to libvirt at " + uri_ + ": " + last_error()};
+    return Error{Errc::unreachable,
+                 "connecting to libvirt at " + uri_ + ": " + virGetLastErrorMessage()};
   }
   pause_ = kFirstPause;
   return connection;
 }
 
 Error LocalLibvirt::failed(const std::string& tried) {
-  Error error{Errc::unreachable, tried + " of libvirt at " + uri_ + ": " + last_error()};
+  Error error{Errc::unreachable,
+              tried + " of libvirt at " + uri_ + ": " + virGetLastErrorMessage()};
   const std::lock_guard lock{mutex_};
   if (connection_ && virConnectIsAlive(connection_.get()) != 1) connection_.reset();
   return error;

@@ -1,4 +1,4 @@
-// The page's data; see page_data.h. Numbers in a row come as differences of neighbours.
+// The page's data; see page.h. Numbers in a row come as differences of neighbours.
 
 function whole(differences) {
   let sum = 0;
