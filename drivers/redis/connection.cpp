@@ -316,7 +316,15 @@ BlockingClient::BlockingClient(Endpoint endpoint)
     : connection_(loop_, std::move(endpoint), {[this] { loop_.stop(); }, {}},
                   std::random_device{}(), Voice::silent) {}
 
-Result<Value> BlockingClient::ask(const Words& words) {
+Result<Value> BlockingClient::ask(const Words& words, Duration may_block) {
+  Value out;
+  if (auto error = ask(words, may_block, [&](const redisReply& reply) { out = to_value(reply); }))
+    return *std::move(error);
+  return out;
+}
+
+std::optional<Error> BlockingClient::ask(const Words& words, Duration may_block,
+                                         const std::function<void(const redisReply&)>& read) {
   if (!connection_.up()) {
     reactor::Timer limit{loop_, [this] { loop_.stop(); }};
     limit.start(kOnceLimit);
@@ -325,14 +333,17 @@ Result<Value> BlockingClient::ask(const Words& words) {
   if (!connection_.up())
     return Error{Errc::unreachable,
                  "Redis " + to_string(connection_.endpoint()) + ": " + connection_.why_down()};
-  std::optional<Result<Value>> answer;
-  connection_.command(words, [&](Result<Value> reply) {
-    answer = std::move(reply);
+  std::optional<Error> error;
+  bool answered = false;
+  const auto take = [&](const Result<const redisReply*>& reply) {
+    reply.ok() ? read(*reply.value()) : void(error = reply.error());
+    answered = true;
     loop_.stop();
-  });
-  while (!answer)
+  };
+  connection_.raw_command(words, take, may_block);
+  while (!answered)
     loop_.run();
-  return *std::move(answer);
+  return error;
 }
 
 }  // namespace drivers::redis

@@ -154,7 +154,10 @@ class BlockingClient {
  public:
   explicit BlockingClient(Endpoint endpoint);
   /// Waits up to 5 s for a connection, and then for the answer. Errors: those of ReplyDone.
-  reactor::Result<Value> ask(const Words& words);
+  reactor::Result<Value> ask(const Words& words, reactor::Duration may_block = {});
+  /// The same, but `read` gets the reply.
+  std::optional<reactor::Error> ask(const Words& words, reactor::Duration may_block,
+                                    const std::function<void(const redisReply&)>& read);
 
  private:
   reactor::Loop loop_;

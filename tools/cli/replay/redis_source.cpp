@@ -26,31 +26,20 @@ class RedisSource final : public JournalSource {
  public:
   RedisSource(drivers::redis::Endpoint endpoint, const std::string& pool,
               std::unique_ptr<RedisCopy> copy)
-      : copy_(std::move(copy)),
-        name_(to_string(endpoint)),
-        keys_(pool),
-        connection_(loop_, std::move(endpoint), {[this] { loop_.stop(); }, [](const auto&) {}}) {}
+      : copy_(std::move(copy)), keys_(pool), redis_(std::move(endpoint)) {}
 
   // Reads the journal in pages, so that no reply of Redis is large.
   Result<std::vector<JournalFields>> entries() override {
-    if (!connected())
-      return Error{Errc::unreachable,
-                   "no answer from Redis at " + name_ + ": " + connection_.why_down()};
     std::vector<JournalFields> out;
     for (std::string from = "-";;) {
-      std::optional<Result<std::vector<drivers::redis::Entry>>> page;
-      connection_.command(
-          {"XRANGE", keys_.journal(), from, "+", "COUNT", kPage},
-          [&](const Result<drivers::redis::Value>& reply) {
-            reply.ok() ? finish(page, parse_entries(reply.value())) : finish(page, reply.error());
-          },
-          kRedisTimeout);
-      loop_.run();
-      if (!page->ok()) return page->error();
-      for (const drivers::redis::Entry& entry : page->value())
+      const auto reply =
+          redis_.ask({"XRANGE", keys_.journal(), from, "+", "COUNT", kPage}, kRedisTimeout);
+      const auto page = reply.ok() ? parse_entries(reply.value()) : reply.error();
+      if (!page.ok()) return page.error();
+      for (const drivers::redis::Entry& entry : page.value())
         out.push_back(entry.fields);
-      if (page->value().size() < kPageEntries) return out;
-      from = "(" + page->value().back().id.text;
+      if (page.value().size() < kPageEntries) return out;
+      from = "(" + page.value().back().id.text;
     }
   }
 
@@ -60,44 +49,20 @@ class RedisSource final : public JournalSource {
     drivers::redis::ReadBatch read{range.host};
     const std::string& last = read.batch.last.text;
     for (std::string from = range.first.text; last != range.last.text; from = "(" + last) {
-      std::optional<Result<bool>> found;
-      connection_.raw_command(
-          {"XRANGE", keys_.stats(range.host), from, range.last.text, "COUNT", "1"},
-          [&](const Result<const redisReply*>& reply) {
-            if (!reply.ok()) return finish(found, reply.error());
-            const std::string before = last;
-            read_stats(*reply.value(), read);
-            finish(found, last != before);
-          },
-          kRedisTimeout);
-      loop_.run();
-      if (!found->ok()) return found->error();
-      if (!found->value()) break;
+      const std::string before = last;
+      const auto error =
+          redis_.ask({"XRANGE", keys_.stats(range.host), from, range.last.text, "COUNT", "1"},
+                     kRedisTimeout, [&](const redisReply& reply) { read_stats(reply, read); });
+      if (error) return *error;
+      if (last == before) break;
     }
     return std::move(read.batch.samples);
   }
 
  private:
-  bool connected() {
-    if (connection_.up()) return true;
-    loop_.after(kRedisTimeout, [this] {
-      if (!connection_.up()) loop_.stop();
-    });
-    loop_.run();
-    return connection_.up();
-  }
-
-  template <class T, class Ended>
-  void finish(std::optional<Result<T>>& slot, Ended&& ended) {
-    slot.emplace(std::forward<Ended>(ended));
-    loop_.stop();
-  }
-
   std::unique_ptr<RedisCopy> copy_;  ///< null: we read the pool's Redis itself
-  std::string name_;
   drivers::redis::Keys keys_;
-  reactor::Loop loop_;
-  drivers::redis::Connection connection_;
+  drivers::redis::BlockingClient redis_;
 };
 
 Result<std::unique_ptr<JournalSource>> open_copy(const drivers::config::Loaded& config) {
