@@ -13,7 +13,7 @@ Duration pause_after(const ports::HostInfo& info) {
   std::size_t length = kOfHost;
   for (const ports::InventoryVm& vm : info.vms)
     length += kOfVm + vm.name.size() + (vm.unmovable ? vm.unmovable->size() : 0) +
-              (vm.attachments ? json_text(*vm.attachments).size() : 0);
+              json_text(vm.attachments).size();
   return Duration{length / kEachMs};
 }
 

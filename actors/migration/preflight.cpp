@@ -155,8 +155,7 @@ void resources(const Move& move, Report& report) {
     return report.add(no, Check::disk, "shorten its backing chains with `virsh blockcommit`",
                       "it has too many disks and backing files to check them all");
   }
-  if (const ports::InventoryVm* vm = listed(move))
-    vm->attachments ? add(vm->unmovable, vm->attachments->blockers) : add(vm->unmovable, {});
+  if (const ports::InventoryVm* vm = listed(move)) add(vm->unmovable, vm->attachments.blockers);
 }
 
 void libvirt(const Move& move, Report& report) {
@@ -359,12 +358,8 @@ void clock(const Move& move, Report& report) {
 }
 
 void agent(const Move& move, Report& report) {
-  constexpr std::int64_t kAnswersProbes = 2;
   for (const HostSide* side : {&move.source, &move.target})
-    if (const HostFacts* facts = facts_of(*side); facts && facts->version < kAnswersProbes)
-      report.add(no, Check::agent, "upgrade `nemuri-agent` there",
-                 "the agent of {} is too old to check disks and networks", side->host.text);
-    else if (!side->probe)
+    if (!side->probe)
       report.add(warning, Check::agent, "start the controller, and `nemuri-agent` there",
                  "no answer from the agent of {}: disks and networks are not checked",
                  side->host.text);

@@ -67,8 +67,8 @@ struct InventoryVm {
   std::string name;
   std::int32_t vcpus = 1;
   Kib max_memory;
-  std::optional<std::string> unmovable;      ///< why it can't be moved; none: it can
-  std::optional<Attachments> attachments{};  ///< none: an older agent does not report them
+  std::optional<std::string> unmovable;  ///< why it can't be moved; none: it can
+  Attachments attachments{};
   static void fields(auto& archive, auto& self) {
     archive("vm", self.vm)("name", self.name)("vcpus", self.vcpus)("max_memory_kib",
                                                                    self.max_memory);
@@ -118,9 +118,9 @@ struct HostInfo {
   std::string version;     ///< of the agent
   std::int64_t epoch = 0;  ///< the highest epoch that the agent has seen in a command
   std::vector<InventoryVm> vms;
-  std::optional<HostFacts> facts;  ///< none: an older agent does not report them
+  std::optional<HostFacts> facts;  ///< none: they were not valid
   /// VMs that libvirt would have started at this boot, and that have not run here since. An agent
-  /// also writes an empty list, because Redis would keep the old one. None: an older agent.
+  /// also writes an empty list, because Redis would keep the old one.
   std::optional<std::vector<VmId>> autostart{};
   static void fields(auto& archive, auto& self) {
     archive("host", self.host)("boot", self.boot)("state", self.state)("revision", self.revision);

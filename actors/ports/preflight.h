@@ -194,9 +194,9 @@ struct HostFacts {
   ClockState clock = ClockState::unknown;
   /// Services that the host runs for other machines, such as "ceph-osd".
   std::vector<std::string> duties{};
-  /// The host's UUID, from the agent's own libvirt. None: an older agent does not report it.
+  /// The host's UUID, from the agent's own libvirt. None: not known.
   std::optional<std::string> machine{};
-  /// The host has S3, or a suspend command. None: an older agent, which can only suspend.
+  /// The host has S3, or a suspend command. None: not known.
   std::optional<bool> can_suspend{};
   /// Whether the manager's configuration on the host permits postcopy. None: the agent finds none.
   std::optional<bool> manager_postcopy{};

@@ -19,10 +19,10 @@ bool is_excluded(const Settings& settings, const VmId& id, const Vm& vm) {
 
 /// Takes what the host's agent reports about the VM. Returns true if this is new.
 bool take_listing(Vm& vm, const ports::InventoryVm& listed) {
-  const ports::Attachments attachments = listed.attachments.value_or(ports::Attachments{});
-  if (vm.listed && vm.unmovable == listed.unmovable && vm.attachments == attachments) return false;
+  if (vm.listed && vm.unmovable == listed.unmovable && vm.attachments == listed.attachments)
+    return false;
   vm.unmovable = listed.unmovable;
-  vm.attachments = attachments;
+  vm.attachments = listed.attachments;
   return vm.listed = true;
 }
 

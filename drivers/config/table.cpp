@@ -358,11 +358,9 @@ Table energy(EnergySettings& e) {
           {"energy.co2", count(e.co2_g, 0, 10'000), "Grams of CO2 for each kWh. 0: not shown."}};
 }
 
-// These settings are internal. The lab tests shorten them, to provoke races and to save time.
-Table for_lab_tests(actors::Settings& s, DriverSettings& d) {
-  return {{"migration.look_again", time(s.migration.poll_interval, 100, kMinute)},
-          {"libvirt.max_reconnect_pause", time(d.libvirt.max_reconnect_pause, 500, kHour), "",
-           kRestart}};
+// This setting is internal. A lab test shortens it, to provoke a race.
+Table for_lab_tests(actors::Settings& s) {
+  return {{"migration.poll_interval", time(s.migration.poll_interval, 100, kMinute)}};
 }
 
 }  // namespace
@@ -374,7 +372,7 @@ Table settings_table(Loaded& into) {
   for (Table part : {basics(s, d), policies(s), admission(s), migration(s.migration, s.flapping),
                      power(s.power, d), host_health(s), alerts(s.alerts, d.alert), redis(d.redis),
                      libvirt(s, d.libvirt), openstack(d.openstack), bmc_login(d.wake.bmc),
-                     sockets(d.tail, d), energy(d.energy), for_lab_tests(s, d)})
+                     sockets(d.tail, d), energy(d.energy), for_lab_tests(s)})
     all.insert(all.end(), std::make_move_iterator(part.begin()),
                std::make_move_iterator(part.end()));
   return all;

@@ -46,8 +46,7 @@ std::string fault_of(const InventoryVm& vm) {
   if (vm.vcpus < 1 || vm.vcpus > kMaxVcpus) return where + "vcpus: " + std::to_string(vm.vcpus);
   if (!amount_ok(vm.max_memory.count)) return where + "max_memory_kib: out of range";
   if (vm.unmovable && !is_text(*vm.unmovable)) return where + "unmovable: not printable";
-  if (vm.attachments && std::max(vm.attachments->blockers.size(), vm.attachments->backends.size()) >
-                            Attachments::kMax)
+  if (std::max(vm.attachments.blockers.size(), vm.attachments.backends.size()) > Attachments::kMax)
     return where + "attachments: too many";
   return {};
 }

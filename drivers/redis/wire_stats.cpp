@@ -24,7 +24,7 @@ using reactor::Result;
 
 constexpr std::string_view kVersion = "1";
 constexpr std::size_t kHeader = 14;  ///< number of fields before the VMs
-constexpr std::size_t kVmNumbers = 7;
+constexpr std::size_t kVmNumbers = 8;
 
 struct ValueFields {
   const std::vector<Value>& items;
@@ -42,42 +42,29 @@ struct ReplyFields {
   }
 };
 
-/// The upper limits of the numbers in a VM's field: CPU, vCPUs, memory, and four I/O rates.
-constexpr std::array<std::int64_t, kVmNumbers> kVmMost{
-    kMaxMcores, kMaxVcpus, kMaxAmount, kMaxAmount, kMaxAmount, kMaxAmount, kMaxAmount};
+/// The upper limits of the numbers in a VM's field: CPU, vCPUs, memory, four I/O rates, CPU wait.
+constexpr std::array<std::int64_t, kVmNumbers> kVmLimits{
+    kMaxMcores, kMaxVcpus, kMaxAmount, kMaxAmount, kMaxAmount, kMaxAmount, kMaxAmount, kMaxMcores};
 
-// Reads the numbers, each with the space after it, and removes them from the start of `text`.
-bool read_numbers(std::string_view& text, std::array<std::int64_t, kVmNumbers>& numbers) {
+// Ignores further words, because newer agents may add some.
+bool read_numbers(std::string_view text, std::array<std::int64_t, kVmNumbers>& numbers) {
   const char *at = text.data(), *end = at + text.size();
   for (std::size_t i = 0; i < kVmNumbers; ++i) {
     if (at == end || *at == '-') return false;
     const auto [stop, error] = std::from_chars(at, end, numbers[i]);
-    if (error != std::errc{} || stop == end || *stop != ' ' || numbers[i] > kVmMost[i])
+    if (error != std::errc{} || (stop != end && *stop != ' ') || numbers[i] > kVmLimits[i])
       return false;
-    at = stop + 1;
+    at = stop == end ? end : stop + 1;
   }
-  text = {at, static_cast<std::size_t>(end - at)};
-  return true;
-}
-
-// Reads the optional CPU wait at the end of a VM's figures: a space and a number. Ignores further
-// words, because newer agents may add some.
-bool read_wait(std::string_view text, Mcores& wait) {
-  if (text.empty()) return true;
-  const std::string_view number = text.substr(1, text.find(' ', 1) - 1);
-  const auto amount = parse_amount(number);
-  if (!amount || *amount > kMaxMcores) return false;
-  wait = {*amount};
   return true;
 }
 
 bool read_vm(std::string_view text, VmSample& vm) {
   std::array<std::int64_t, kVmNumbers> n{};
   if (!read_numbers(text, n) || n[1] < 1) return false;
-  vm.use = {{n[0]}, {n[2]}, {}, {n[3], n[4], n[5], n[6]}};
+  vm.use = {{n[0]}, {n[2]}, {n[7]}, {n[3], n[4], n[5], n[6]}};
   vm.vcpus = static_cast<std::int32_t>(n[1]);
-  const std::size_t space = std::min(text.find(' '), text.size());
-  return space == 1 && read_wait(text.substr(space), vm.use.cpu_wait);
+  return true;
 }
 
 template <class List>
@@ -198,9 +185,7 @@ std::string vm_text(const VmSample& vm) {
     text.append(std::to_string(number)).append(" ");
   for (const IoKind& kind : kIoKinds)
     text.append(std::to_string(vm.use.io.*kind.field)).append(" ");
-  text.append("r");
-  if (vm.use.cpu_wait > Mcores{}) text.append(" ").append(std::to_string(vm.use.cpu_wait.count));
-  return text;
+  return text.append(std::to_string(vm.use.cpu_wait.count));
 }
 
 }  // namespace

@@ -139,7 +139,7 @@ void SimAgent::put_info() {
                         static_cast<std::int32_t>(vm.model.vcpus),
                         vm.model.memory,
                         std::nullopt,
-                        {{.backends = {kShare}}}});
+                        {.backends = {kShare}}});
   }
   for (const std::size_t vm : autostart_)
     if (shared_.world.hosts()[host_].defined.contains(vm))

@@ -99,7 +99,7 @@ struct World::Run final : drivers::sim::AgentOutlet {
     info.facts->duties = hosts[info.host].duties;
     for (auto& one : info.vms) {
       one.unmovable = vms[one.vm].unmovable;
-      one.attachments->console_open = vms[one.vm].console_open;
+      one.attachments.console_open = vms[one.vm].console_open;
     }
     models->store().write(std::move(info));
   }

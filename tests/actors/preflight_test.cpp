@@ -181,7 +181,6 @@ const std::vector<Case> kCases{
      "1500 ms ahead"},
     {"no agent", [](Pair& p) { p.target_spoke = false; }, Check::agent, Severity::warning,
      "no answer from the agent of h2"},
-    {"old agent", [](Pair& p) { facts(p).version = 1; }, Check::agent, Severity::no, "too old"},
 };
 
 }  // namespace
@@ -244,7 +243,7 @@ TEST_CASE("preflight: the agent names a tie that the definition shows: said once
 
 TEST_CASE("preflight: a NAT network in the info keeps the VM, unless a rule allows it") {
   Pair pair;
-  pair.source_info.vms[0].attachments.emplace().blockers = {
+  pair.source_info.vms[0].attachments.blockers = {
       {{ports::ResourceKind::network, "default"}, ports::Condition::local_network}};
   preflight::Move move = pair.move();
   move.source.probe = move.target.probe = nullptr;

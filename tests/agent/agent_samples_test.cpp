@@ -52,8 +52,7 @@ TEST_CASE("agent: a VM that gets a NAT network at its next start: the info says 
   virDomainFree(domain);
   virDomainFree(bench.libvirt.define("web1", "<interface type='user'/>"));
   REQUIRE(bench.start_and_wait());
-  CHECK(bench.controller.info()->vms.at(0).attachments.value().blockers.at(0).resource.id ==
-        "user");
+  CHECK(bench.controller.info()->vms.at(0).attachments.blockers.at(0).resource.id == "user");
 }
 
 TEST_CASE("agent: a VM comes and goes: the inventory follows, with a higher revision") {

@@ -109,7 +109,7 @@ struct WrittenPair {
   }
   void expect(Text xml, Text begin) { CHECK(verdict(xml).substr(0, begin.size()) == begin); }
   actors::ports::Attachments attachments(Text xml) {
-    return Inspection{h1.prober, h1.libvirt.get()}.summary({xml, xml}).value().attachments.value();
+    return Inspection{h1.prober, h1.libvirt.get()}.summary({xml, xml}).value().attachments;
   }
   /// Both hosts get the same inode, as on a cluster file system.
   void share_image(Text mount) const {

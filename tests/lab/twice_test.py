@@ -40,7 +40,7 @@ class Twice(PoolTest):
 
     # The source may end the VM between two of nemuri's questions about it. That is a race, so try it often.
     def test_a_migration_by_hand_is_no_second_copy(self):
-        self.run_pool({"migration": {"look_again": "100ms"}, "power": {"never_sleep": self.lab.names}})
+        self.run_pool({"migration": {"poll_interval": "100ms"}, "power": {"never_sleep": self.lab.names}})
         definition = pathlib.Path(self.lab.folder, "empty.xml")
         definition.write_text(EMPTY_VM)
         self.virsh("h1", "define", str(definition))

@@ -150,11 +150,11 @@ TEST_CASE("stats: written and read back: the same, by value and through hiredis"
   }
 }
 
-TEST_CASE("stats: CPU that a VM waits for: older agents do not report it, newer ones report more") {
+TEST_CASE("stats: CPU that a VM waits for: newer agents may report more") {
   Fields fields = encode_stats(sample_of(3));
-  const std::string without = "802 3 2097152 0 0 0 0 r";
+  const std::string without = "802 3 2097152 0 0 0 0";
   CHECK(fields[16].second == without + " 2");
-  for (const auto& [more, wait] : {std::pair{"", 0}, {" 7", 7}, {" 7 8 new", 7}}) {
+  for (const auto& [more, wait] : {std::pair{" 7", 7}, {" 7 8 new", 7}}) {
     fields[16].second = without + more;
     CHECK(decode_stats(as_value(fields)).value().vms[2].use.cpu_wait == Mcores{wait});
   }
@@ -180,7 +180,7 @@ TEST_CASE("stats: an entry reads as design.md §5 has it") {
   CHECK(line ==
         "v=1;host=wh1;boot=6b1ad6a5-3f0c-4b5e-9d3e-0a1b2c3d4e5f;seq=17;inv=81234;t_ms=90000;"
         "wall_ms=1700000000000;dt_ms=1003;cpu_mcores=1650;mem_kib=8388608;rx=1;tx=2;rd=3;wr=4;"
-        "00000001-0000-4000-8000-000000000001=800 1 2097152 5 6 7 8 r;");
+        "00000001-0000-4000-8000-000000000001=800 1 2097152 5 6 7 8 0;");
 }
 
 TEST_CASE("stats: garbage: malformed, and the error says where") {
@@ -217,19 +217,17 @@ TEST_CASE("stats: garbage: malformed, and the error says where") {
       {"VM twice", [](Fields& f) { f[15].first = f[14].first; }, "twice or out of order"},
       {"VMs descending", [](Fields& f) { std::swap(f[14], f[15]); }, "twice or out of order"},
       {"VM empty", vm_text(""), "VM 00000001-"},
-      {"VM short", vm_text("1 1 1 1 1 1 r"), "VM 00000001-"},
-      {"VM long", vm_text("1 1 1 1 1 1 1 1 r"), "VM 00000001-"},
-      {"VM no letter", vm_text("1 1 1 1 1 1 1"), "VM 00000001-"},
+      {"VM short", vm_text("1 1 1 1 1 1 0"), "VM 00000001-"},
       {"VM blank at the end", vm_text("1 1 1 1 1 1 1 "), "VM 00000001-"},
       {"VM two letters", vm_text("1 1 1 1 1 1 1 rr"), "VM 00000001-"},
-      {"VM two blanks", vm_text("1  1 1 1 1 1 1 r"), "VM 00000001-"},
-      {"VM negative", vm_text("1 1 -1 1 1 1 1 r"), "VM 00000001-"},
-      {"VM huge", vm_text("1 1 " + huge + " 1 1 1 1 r"), "VM 00000001-"},
-      {"VM huge I/O", vm_text("1 1 1 1 1 1 " + huge + " r"), "VM 00000001-"},
-      {"VM overflow", vm_text("1 1 " + overflow + " 1 1 1 1 r"), "VM 00000001-"},
-      {"VM no vCPU", vm_text("1 0 1 1 1 1 1 r"), "VM 00000001-"},
-      {"VM a million vCPUs", vm_text("1 1000000 1 1 1 1 1 r"), "VM 00000001-"},
-      {"VM nul", vm_text(std::string{"1 1 1 1 1 1 1 r\0", 16}), "VM 00000001-"},
+      {"VM two blanks", vm_text("1  1 1 1 1 1 1 0"), "VM 00000001-"},
+      {"VM negative", vm_text("1 1 -1 1 1 1 1 0"), "VM 00000001-"},
+      {"VM huge", vm_text("1 1 " + huge + " 1 1 1 1 0"), "VM 00000001-"},
+      {"VM huge I/O", vm_text("1 1 1 1 1 1 " + huge + " 0"), "VM 00000001-"},
+      {"VM overflow", vm_text("1 1 " + overflow + " 1 1 1 1 0"), "VM 00000001-"},
+      {"VM no vCPU", vm_text("1 0 1 1 1 1 1 0"), "VM 00000001-"},
+      {"VM a million vCPUs", vm_text("1 1000000 1 1 1 1 1 0"), "VM 00000001-"},
+      {"VM nul", vm_text(std::string{"1 1 1 1 1 1 1 0\0", 16}), "VM 00000001-"},
   };
   for (const Spoiled& row : table) {
     Fields fields = encode_stats(sample_of(2));
@@ -393,10 +391,14 @@ TEST_CASE("host info: written and read back: the same, with 4096 VMs too") {
   }
 }
 
+const std::string kNoAttachments =
+    R"(,"attachments":{"backends":[],"blockers":[],"console_open":false})";
+
 TEST_CASE("host info: never said: refused; garbage: malformed, and the error says where") {
   CHECK(decode_info(as_value({})).error().code == Errc::refused);
   CHECK(decode_info(as_value(encode_info(info_of(4'097)))).error().code == Errc::malformed);
-  const std::string vm = R"({"vm":")" + uuid(1) + R"(","name":"a","vcpus":1,"max_memory_kib":1})";
+  const std::string vm = R"({"vm":")" + uuid(1) + R"(","name":"a","vcpus":1,"max_memory_kib":1)" +
+                         kNoAttachments + R"(})";
   CHECK_NOTHROW([&] {
     Fields fine = encode_info(info_of(0));
     set("vms", "[" + vm + "]")(fine);
@@ -419,12 +421,17 @@ TEST_CASE("host info: never said: refused; garbage: malformed, and the error say
        "vms: not understood"},
       {"many lines", set("vms", std::string(200'000, '\n') + "[]"), "vms: not understood"},
       {"vm twice", set("vms", "[" + vm + "," + vm + "]"), "twice there"},
-      {"no uuid", set("vms", R"([{"vm":"a","name":"a","vcpus":1,"max_memory_kib":1}])"), "vms"},
+      {"no uuid",
+       set("vms",
+           R"([{"vm":"a","name":"a","vcpus":1,"max_memory_kib":1)" + kNoAttachments + R"(}])"),
+       "vms"},
       {"negative",
-       set("vms", R"([{"vm":")" + uuid(1) + R"(","name":"a","vcpus":1,"max_memory_kib":-1}])"),
+       set("vms", R"([{"vm":")" + uuid(1) + R"(","name":"a","vcpus":1,"max_memory_kib":-1)" +
+                      kNoAttachments + R"(}])"),
        "max_memory_kib"},
       {"name",
-       set("vms", R"([{"vm":")" + uuid(1) + R"(","name":"a\u001b","vcpus":1,"max_memory_kib":1}])"),
+       set("vms", R"([{"vm":")" + uuid(1) + R"(","name":"a\u001b","vcpus":1,"max_memory_kib":1)" +
+                      kNoAttachments + R"(}])"),
        "name"},
   };
   for (const Spoiled& row : table) {
@@ -440,8 +447,8 @@ TEST_CASE("host info: never said: refused; garbage: malformed, and the error say
 // Hosts are upgraded one by one, before or after the controller.
 TEST_CASE(
     "host info: of another version: fields nobody knows are passed over, facts only if need be") {
-  const std::string vm =
-      R"([{"vm":")" + uuid(1) + R"(","name":"a","vcpus":1,"max_memory_kib":1,"colour":"red"}])";
+  const std::string vm = R"([{"vm":")" + uuid(1) + R"(","name":"a","vcpus":1,"max_memory_kib":1)" +
+                         kNoAttachments + R"(,"colour":"red"}])";
   for (const char* facts :
        {"{", R"({"x":1})",
         R"({"v":2,"userfaultfd":"sometimes","qemu_user":"","first_port":1,)"

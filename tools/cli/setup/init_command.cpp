@@ -159,8 +159,7 @@ int init(const InitOptions& options) {
       return fail("init", done.error().detail);
   if (const int code = restart_controller("init", options.config); code != 0) return code;
   if (!config->settings.libvirt_uri.starts_with("qemu+tls:"))
-    std::puts(
-        "conf.yaml has a libvirt.uri without TLS. Delete it when all hosts have joined again.");
+    std::puts("conf.yaml has a libvirt.uri without TLS. Delete it, so that nemuri uses TLS.");
   std::puts(config->settings.dry_run
                 ? "This is a dry run: nemuri moves no VM, and puts no host to sleep."
                 : "This is no dry run: nemuri moves VMs as soon as hosts have joined.");
