@@ -8,8 +8,6 @@ namespace actors {
 
 namespace {
 
-const std::set<VmId> kNobody;
-
 bool comes(VmState state) {
   return state == VmState::waiting || state == VmState::moving;
 }
@@ -128,11 +126,6 @@ void Pool::order_hosts() {
   }
 }
 
-const std::set<VmId>& Pool::residents(const HostId& host) const {
-  const auto found = hosts.find(host);
-  return found == hosts.end() ? kNobody : found->second.use.residents;
-}
-
 std::set<VmId> Pool::pending(reactor::Instant now) const {
   std::set<VmId> out;
   for (auto next = pending_.begin(); next != pending_.end() && next->first <= now; ++next)
@@ -150,11 +143,6 @@ std::int64_t Pool::needed_by(const Host& host) {
   const bool for_manager =
       (host.limits.allocated || host.limits.duty) && !host.actor.in_maintenance();
   return std::max<std::int64_t>(vms, for_manager ? 1 : 0);
-}
-
-std::int64_t Pool::needed_by(const HostId& host) const {
-  const auto found = hosts.find(host);
-  return found == hosts.end() ? 0 : needed_by(found->second);
 }
 
 const Migration* Pool::migration_of(const VmId& vm) const {

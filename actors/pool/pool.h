@@ -279,7 +279,6 @@ struct Pool {
   bool connected(const HostId& host) const;
   /// Hosts in the order of conf.yaml.
   const std::vector<const Host*>& in_order() const { return in_order_; }
-  const std::set<VmId>& residents(const HostId& host) const;
   const std::set<VmId>& in_state(VmState state) const { return by_state_[slot(state)]; }
   /// VMs whose migration was decided but waits until both hosts are ready.
   const std::set<VmId>& waiting() const { return in_state(VmState::waiting); }
@@ -296,7 +295,6 @@ struct Pool {
   /// Above 0 if a VM runs there, is coming, will start there, or still has memory there; or if its
   /// `limits` say so.
   static std::int64_t needed_by(const Host& host);
-  std::int64_t needed_by(const HostId& host) const;
   const Migration* migration_of(const VmId& vm) const;
   /// True if `repair` has steps left for the VM. nemuri then does nothing else with it.
   bool is_in_repair(const VmId& vm) const {

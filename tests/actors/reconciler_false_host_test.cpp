@@ -273,7 +273,7 @@ TEST_CASE("reconciler: a false host: a copy that it shows for a moment does not 
   names.turn({input::DomainEvent{{{"wh1"}, vm_id("a"), ports::DomainEvent::stopped_migrated}}});
   for (const DomainState state : {DomainState::running, DomainState::absent}) {
     names.turn({input::StatusRead{{"wh1"}, vm_id("a"), {{.vm = vm_id("a"), .state = state}}}});
-    CHECK(names.pool().residents({"s1"}).contains(vm_id("a")));
+    CHECK(names.pool().hosts.at({"s1"}).use.residents.contains(vm_id("a")));
   }
 }
 
@@ -291,7 +291,7 @@ TEST_CASE(
   for (int i = 0; i < 3; ++i)
     names.turn(
         {input::StatusRead{{"wh1"}, real.vm, real}, input::StatusRead{{"s1"}, junk.vm, junk}});
-  CHECK(names.pool().residents({"wh1"}).contains(real.vm));
+  CHECK(names.pool().hosts.at({"wh1"}).use.residents.contains(real.vm));
   CHECK(names.pool().vms.at(real.vm).name == "a");
 }
 

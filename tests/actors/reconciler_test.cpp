@@ -89,12 +89,13 @@ TEST_CASE("reconciler: fifty VMs return in a row to a filling warehouse: one aft
     world.add("v" + std::to_string(i), "s" + std::to_string(i), 900, 1);
   world.run(30s);
   world.load_all(160);
-  REQUIRE(world.run_until([&] { return world.pool().residents({"wh1"}).size() >= 42; }, 20min));
+  REQUIRE(world.run_until([&] { return world.pool().hosts.at({"wh1"}).use.residents.size() >= 42; },
+                          20min));
   world.run(1min);
   const auto& admission = world.seen("wh1").admission;
   CHECK(admission.tickets_out() == 0);
   // 42 x 0.16 cores fit below (90 - 5) % of 8 cores; the 43rd does not.
-  CHECK(world.pool().residents({"wh1"}).size() == 42);
+  CHECK(world.pool().hosts.at({"wh1"}).use.residents.size() == 42);
   CHECK(world.count("wh1", ReasonCode::host_overloaded) == 0);
   world.check_replays();
 }

@@ -82,8 +82,4 @@ reactor::Duration steady_time() {
   return read_clock(CLOCK_MONOTONIC);
 }
 
-reactor::Duration wall_time() {
-  return read_clock(CLOCK_REALTIME);
-}
-
 }  // namespace tools::agent

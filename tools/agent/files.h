@@ -37,6 +37,5 @@ std::string_view next_word(std::string_view& text);
 /// During a sleep, BOOTTIME continues, and the steady clock of the loop stops.
 reactor::Duration boottime();
 reactor::Duration steady_time();
-reactor::Duration wall_time();  ///< since 1970
 
 }  // namespace tools::agent

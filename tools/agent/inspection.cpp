@@ -9,6 +9,7 @@
 #include "drivers/xml/domain_resources.h"
 #include "drivers/xml/domain_xml.h"
 #include "tools/agent/incoming.h"
+#include "tools/base/wall_clock.h"
 
 namespace tools::agent {
 
@@ -68,7 +69,8 @@ struct QemuProcess {
     struct stat state{};
     if (stat(pid_file.c_str(), &state) != 0) return;
     began = std::chrono::seconds{state.st_mtime};
-    if (wall_time() - began < std::chrono::seconds{5}) return;  // it may still be opening its disks
+    if (wall_clock() - began < std::chrono::seconds{5})
+      return;  // it may still be opening its disks
     const auto folder = std::filesystem::path{settings.proc} / first_word(pid_file);
     std::error_code closed;
     for (const std::string& fd : names_in(folder / "fd"))

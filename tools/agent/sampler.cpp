@@ -7,6 +7,7 @@
 #include "drivers/os/log.h"
 #include "reactor/invariant.h"
 #include "tools/agent/files.h"
+#include "tools/base/wall_clock.h"
 
 namespace tools::agent {
 
@@ -182,7 +183,7 @@ void Sampling::read() {
     drivers::log::error("no samples: {}", host.error().detail);
   if (!host.ok()) return;
   const auto reading = std::make_shared<std::optional<Reading>>(
-      Reading{boottime(), wall_time(), host.value(), {}, processes_.read(domains_)});
+      Reading{boottime(), wall_clock(), host.value(), {}, processes_.read(domains_)});
   const auto answered = [this, run = run_, reading](const reactor::Result<DomainList>& domains) {
     if (run != run_) return;
     if (*reading) return finish(*std::exchange(*reading, std::nullopt), domains);

@@ -102,20 +102,6 @@ std::vector<PlannedRun> runs_of(const SimOptions& options, const Seeds& seeds,
   return out;
 }
 
-// For --chaos without a scenario and without --migration: each seed also chooses the mode.
-std::vector<PlannedRun> drawn_runs(const SimOptions& options, const Plan& plan,
-                                   const Seeds& seeds) {
-  std::vector<PlannedRun> out;
-  for (std::int64_t seed = seeds.first; seed <= seeds.last; ++seed) {
-    const Scenario scenario = plan.of_seed(seed);
-    out.push_back({.seed = seed,
-                   .kind = experiments::kind_of(scenario.settings.migration.mode),
-                   .pictured = !options.out.empty() && seed == seeds.first,
-                   .repeat = command(options, seed_text(seed), "")});
-  }
-  return out;
-}
-
 int jobs_of(const SimOptions& options, std::size_t runs) {
   const auto cores = static_cast<int>(std::thread::hardware_concurrency());
   const int wanted = options.jobs > 0 ? options.jobs : std::max(cores, 1);
@@ -274,9 +260,12 @@ std::variant<Plan, BadUsage> make_plan(const SimOptions& options) {
   if (!kinds)
     return BadUsage{fmt::format("--migration {}: there is no such mode; there are: all, {}",
                                 options.migration, list(names(RunKind{})))};
-  plan.runs = options.scenario.empty() && options.migration.empty()
-                  ? drawn_runs(options, plan, *seeds)
-                  : runs_of(options, *seeds, *kinds);
+  plan.runs = runs_of(options, *seeds, *kinds);
+  if (options.scenario.empty() && options.migration.empty())
+    for (PlannedRun& run : plan.runs) {  // each seed also chooses the mode
+      run.kind = experiments::kind_of(of_seed(run.seed).settings.migration.mode);
+      run.repeat = command(options, seed_text(run.seed), "");
+    }
   if (options.policy == "all" && !experiments::has_controller(kinds->front()))
     return BadUsage{"--policy all needs one mode that migrates, such as --migration postcopy"};
   if (options.policy == "all") compare_policies(options, plan);
