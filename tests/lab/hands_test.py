@@ -54,7 +54,7 @@ class Places(ByHand):
     def test_two_names_for_one_libvirtd(self):
         hosts = [{"name": name, "may_sleep": False,
                   "libvirt_uri": self.lab("uri", "h2" if name == "h3" else name)} for name in self.lab.names]
-        self.lab("migrate", "vm0", "h2", "postcopy")
+        self.lab("migrate", "vm0", "h2")
         self.run_pool({"hosts": hosts})
         said = until(lambda: [line for line in self.tail.lines if line.get("name") in ("h2", "h3")
                               and {"h2", "h3"} <= {line["name"], line["reason"].get("about")}], 30,
@@ -479,7 +479,7 @@ class AtWork(ByHand):
                      if self.virsh(host, "domstate", "--reason", "vm0", check=False) == "paused (user)"), None)
 
     def test_paused_on_a_host_that_could_sleep(self):
-        self.lab("migrate", "vm0", "h2", "postcopy")
+        self.lab("migrate", "vm0", "h2")
         self.virsh("h2", "suspend", "vm0")
         self.run_pool({"hold": {"default": "4s"}})
         paused = self.wait(actor="vm", name="vm0", to="unmanaged")

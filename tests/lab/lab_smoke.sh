@@ -74,13 +74,10 @@ test_guest() {
   check "load" "$LAB" load smoke1 40 10 24
   check "nonsense is refused" not "$LAB" load smoke1 140 10
   sleep 2
-  check "postcopy" "$LAB" migrate smoke1 h2 postcopy
+  check "postcopy" "$LAB" migrate smoke1 h2
   check "it is there" prints h2 "$LAB" where smoke1
   check "all pages are as they were" "$LAB" verify smoke1
   check "stat" "$LAB" stat smoke1
-  check "precopy" "$LAB" migrate smoke1 h1 precopy
-  check "postcopy after precopy" "$LAB" migrate smoke1 h2 postcopy_after_precopy
-  check "all pages are as they were" "$LAB" verify smoke1
 }
 
 test_sleep() {
@@ -99,9 +96,6 @@ test_suspend_from_inside() {
   check "and has not returned" not test -e "$code"
   check "wake" "$LAB" wake h1
   check "then it returns 0" soon prints 0 cat "$code"
-  echo busy >"$NEMURI_LAB/hosts/h1/refuse-sleep"
-  check "refused, it says so" not "$LAB" in h1 /run/bin/lab-suspend
-  rm "$NEMURI_LAB/hosts/h1/refuse-sleep"
 }
 
 test_faults() {

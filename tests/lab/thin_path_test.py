@@ -14,7 +14,7 @@ class ThinPath(PoolTest):
     guests, host_options = ["vm0", "vm1"], ("--storage",)
 
     def test_sleep_and_overload(self):
-        self.lab("migrate", "vm1", "h2", "postcopy")
+        self.lab("migrate", "vm1", "h2")
         self.run_pool({"hold": {"default": "4s"}})
         self.wait(actor="vm", name="vm1", to="waiting", text="so that the host can sleep")
         self.settled()

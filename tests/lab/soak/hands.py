@@ -131,7 +131,7 @@ class Hands:
         other = self.random.choice([name for name in lab.names if name != host])
         if what == "migrate":
             self.wake(other)
-            lab("migrate", vm, other, "postcopy")  # no precopy: without KVM, several passes damage the memory
+            lab("migrate", vm, other)  # no precopy: without KVM, several passes damage the memory
         elif what == "shutdown":
             lab("off", vm)
         elif what == "rename-agent":

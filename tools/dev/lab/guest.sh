@@ -154,7 +154,6 @@ host_of() {
 need_running() { host_of "$1" || die "$1 runs on no host which is awake"; }
 
 lab_where() {
-  [ $# = 1 ] || bad_usage
   need_guest_name "$1"
   need_running "$1"
 }
@@ -177,19 +176,16 @@ lab_load() {
 }
 
 lab_stat() {
-  [ $# = 1 ] || bad_usage
   order "$1" stat
 }
 
 lab_verify() {
   local reply
-  [ $# = 1 ] || bad_usage
   reply=$(order "$1" verify) || exit 1
   echo "$reply"
   [[ ! "$reply" =~ (bad_pages|bad_blocks|disk_errors|broken_connections)=[1-9]|tcp=down ]]
 }
 
 lab_off() {
-  [ $# = 1 ] || bad_usage
   order "$1" off
 }

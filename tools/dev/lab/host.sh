@@ -48,8 +48,6 @@ lab_in() {
 }
 
 lab_uri() {
-  [ $# = 1 ] || bad_usage
-  need_host "$1"
   uri_of "$1"
 }
 

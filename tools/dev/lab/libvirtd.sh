@@ -29,26 +29,20 @@ end_libvirtd() {
   wait_until 20 libvirtd_is_gone "$host" || die "$host: libvirtd ($pid) does not end"
 }
 
-need_libvirtd_host() {
-  [ $# = 1 ] || bad_usage
-  need_host "$1"
-  need_awake "$1"
-}
-
 lab_kill_libvirtd() {
-  need_libvirtd_host "$@"
+  need_awake "$1"
   end_libvirtd "$1" KILL
 }
 
 lab_start_libvirtd() {
-  need_libvirtd_host "$@"
+  need_awake "$1"
   libvirtd_is_gone "$1" || return 0
   start_libvirtd "$1" || exit 1
   wait_until 30 libvirtd_answers "$1" || die "$1: libvirtd does not answer"
 }
 
 lab_restart_libvirtd() {
-  need_libvirtd_host "$@"
+  need_awake "$1"
   end_libvirtd "$1" TERM
   lab_start_libvirtd "$1"
 }

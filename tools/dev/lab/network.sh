@@ -43,15 +43,11 @@ settle_link() {
 }
 
 lab_cut() {
-  [ $# = 1 ] || bad_usage
-  need_host "$1"
   : >"$(home_of "$1")/cut"
   settle_link "$1"
 }
 
 lab_heal() {
-  [ $# = 1 ] || bad_usage
-  need_host "$1"
   rm -f "$(home_of "$1")/cut"
   settle_link "$1"
 }

@@ -9,8 +9,6 @@ with_power_lock() {
 }
 
 lab_sleep() {
-  [ $# = 1 ] || bad_usage
-  need_host "$1"
   with_power_lock "$1" suspend_host
 }
 
@@ -28,8 +26,6 @@ suspend_host() {
 }
 
 lab_wake() {
-  [ $# = 1 ] || bad_usage
-  need_host "$1"
   with_power_lock "$1" wake_host
 }
 
@@ -53,14 +49,10 @@ resume_host() {
 }
 
 lab_power() {
-  [ $# = 1 ] || bad_usage
-  need_host "$1"
   state_of "$1" | sed 's/^awake$/on/'
 }
 
 lab_shutdown() {
-  [ $# = 1 ] || bad_usage
-  need_host "$1"
   need_awake "$1"
   with_power_lock "$1" shut_host_down
 }
@@ -68,8 +60,6 @@ lab_shutdown() {
 shut_host_down() { end_agent "$1" TERM && end_libvirtd "$1" TERM && cut_power "$1"; }
 
 lab_crash() {
-  [ $# = 1 ] || bad_usage
-  need_host "$1"
   with_power_lock "$1" cut_power
 }
 

@@ -1,8 +1,7 @@
 """powerd.py LAB_TOOL LAB: suspends or shuts down hosts of the lab on request from inside them.
 
 Each host has a socket of its own, so who asks is certain. The reply is sent once the host is frozen:
-who asked is frozen with it, and reads the reply when the host was woken. A file refuse-sleep in the
-host's folder makes it refuse with the file's text, for tests.
+who asked is frozen with it, and reads the reply when the host was woken.
 """
 import glob
 import os
@@ -27,11 +26,6 @@ def listen(folder):
 
 def suspend(tool, home):
     host = os.path.basename(home)
-    try:
-        with open(f"{home}/refuse-sleep", encoding="utf-8") as file:
-            return "refused: " + (file.read().strip() or "refuse-sleep is set")
-    except FileNotFoundError:
-        pass
     log(f"{host} asks to sleep")
     done = subprocess.run([tool, "sleep", host], capture_output=True, text=True, check=False)
     log(f"{host} sleeps" if done.returncode == 0 else done.stderr.strip())
