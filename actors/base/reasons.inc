@@ -40,7 +40,7 @@ ROW(cloud_failed_late,
     "runs on {about}, but the cloud has not completed its migration; check its network and disks: "
     "{detail}"),
 ROW(other_zone, "{about} is in another zone of the cloud: {detail}"),
-ROW(cloud_full, "{about} is too full by the cloud's books: {0n vCPU}, {1k} and {2n} GiB of disk are free"),
+ROW(cloud_full, "{about} is too full by the cloud's accounts: {0n vCPU}, {1k} and {2n} GiB of disk are free"),
 ROW(group_full, "{about} has {0n VM} of its anti-affinity group {detail} already"),
 
 // Host.

@@ -35,14 +35,14 @@ Energy& Energy::operator+=(const Energy& other) {
   return *this;
 }
 
-Account::Account(Duration longest_gap) : longest_gap_(longest_gap) {
-  INVARIANT(longest_gap > Duration{0} && longest_gap <= kMaxGap);
+Account::Account(Duration max_gap) : max_gap_(max_gap) {
+  INVARIANT(max_gap > Duration{0} && max_gap <= kMaxGap);
 }
 
 bool Account::book(reactor::Instant t, std::int64_t milliwatts, const Doing& doing) {
   if (milliwatts < 0 || milliwatts > kMaxMilliwatts || (read_ && t <= t_)) return false;
   const Duration time = t - t_;
-  if (read_ && time <= longest_gap_) {
+  if (read_ && time <= max_gap_) {
     energy_.covered += time;
     split(integrate(time, milliwatts), time, doing);
   }

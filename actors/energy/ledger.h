@@ -1,7 +1,7 @@
 // The ledger: adds up power readings to energy, and records what the energy was spent on.
 //
 // Power is assumed to change linearly between two readings (trapezoid). If two readings are more
-// than `longest_gap` apart, the time between them counts as not covered, and no energy is booked
+// than `max_gap` apart, the time between them counts as not covered, and no energy is booked
 // for it. Every millijoule is booked to one cause, so the sum of all causes is the measured energy.
 // Source: paper §II-A, §III-B.2; design.md §2 "ledger".
 #pragma once
@@ -46,8 +46,8 @@ struct Doing {
 /// The energy of one host or switch.
 class Account {
  public:
-  /// `longest_gap`: 1 ms to 10 min.
-  explicit Account(Duration longest_gap);
+  /// `max_gap`: 1 ms to 10 min.
+  explicit Account(Duration max_gap);
 
   /// Books the energy used since the last reading. Returns false and books nothing if the reading
   /// is negative, above 1 MW, or not newer than the last one.
@@ -70,7 +70,7 @@ class Account {
   void add(Cause cause, std::int64_t mj) { energy_.mj[static_cast<std::size_t>(cause)] += mj; }
   void add(const VmId& vm, std::int64_t mj);
 
-  Duration longest_gap_{};
+  Duration max_gap_{};
   bool read_ = false;  ///< t_ and milliwatts_ hold a reading
   reactor::Instant t_{};
   std::int64_t milliwatts_ = 0;

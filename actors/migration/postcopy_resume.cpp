@@ -124,10 +124,10 @@ ResumeStep PostcopyResume::end_half_open(Instant now, const MigrationSettings& s
   waits_since_.reset();
   waits_told_ = false;
   const bool may_end = settings.resume_tries > 0;
-  const bool ordered = half_open_.commanded_at.has_value();
+  const bool commanded = half_open_.commanded_at.has_value();
   const Instant due =
-      ordered ? *half_open_.commanded_at + settings.half_open_timeout : *half_open_.since + waits;
-  const bool in_vain = ordered ? command_failed(now, settings) : !may_end && now >= due;
+      commanded ? *half_open_.commanded_at + settings.half_open_timeout : *half_open_.since + waits;
+  const bool in_vain = commanded ? command_failed(now, settings) : !may_end && now >= due;
   if (in_vain && !std::exchange(half_open_.told, true)) return ResumeStep::tell_half_open;
   if (now < due || !may_end) return ResumeStep::wait;
   half_open_.commanded_at = now;

@@ -11,7 +11,7 @@
 
 namespace actors::ports {
 
-/// Room in the cloud's books. It follows the size of VMs, not their load.
+/// Room in the cloud's accounts. It follows the size of VMs, not their load.
 struct Allocation {
   std::int64_t vcpus = 0;
   Kib memory{};

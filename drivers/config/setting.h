@@ -26,7 +26,7 @@ struct Number {
   bool or_zero = false;  ///< 0 is also allowed, and means off
 };
 
-/// A number within least..most, or `auto` (none).
+/// A number within min..max, or `auto` (none).
 struct NumberOrAuto {
   std::optional<std::int64_t>* value;
   std::int64_t min = 0, max = 0;

@@ -31,7 +31,7 @@ Duration pause_of(std::size_t hosts) {
 }
 
 // After an outage, many entries wait. This limit leaves the loop time for other work.
-std::size_t most_reads_in_a_row(std::size_t hosts) {
+std::size_t max_reads_in_a_row(std::size_t hosts) {
   return std::clamp<std::size_t>(2'000 / std::max<std::size_t>(hosts, 1), 2, 16);
 }
 
@@ -160,7 +160,7 @@ void StreamReader::read() {
     ids.push_back(again ? source.found->last.text : source.at.text);
   }
   if (reads_in_a_row_ == 0) first_read_ = loop_.now();
-  const bool enough = reads_in_a_row_++ == most_reads_in_a_row(sources_.size() / 2) ||
+  const bool enough = reads_in_a_row_++ == max_reads_in_a_row(sources_.size() / 2) ||
                       loop_.now() - first_read_ > kMaxDelay;
   if (ids.empty() || enough) return pass_on();
   words.insert(words.end(), ids.begin(), ids.end());

@@ -85,7 +85,7 @@ void Trimmer::start() {
 
 void Trimmer::stop() {
   if (!std::exchange(runs_, false)) return;
-  stopped_.start(settings_.longest_stop);
+  stopped_.start(settings_.max_stop);
   step_.stop();
   journal_.stop();
 }

@@ -26,7 +26,7 @@ struct TrimSettings {
   std::int64_t journal_bytes = 1024LL * 1024 * 1024;
   /// If the trimmer is stopped for longer than this, it forgets the size of each host's data.
   /// Otherwise normal growth during the stop could look like a flood.
-  reactor::Duration longest_stop{60'000};
+  reactor::Duration max_stop{60'000};
 };
 
 class Trimmer {

@@ -421,7 +421,7 @@ TEST_CASE("hypervisor: libvirtd killed, host frozen: unlinked in time, linked ag
   const auto ending = steady_clock::now();
   pool.hypervisor.reset();
   CHECK(steady_clock::now() - ending < 1s);
-  CHECK(pool.world.longest_gap < 1s);  // nothing of all that has blocked the loop
+  CHECK(pool.world.max_gap < 1s);  // nothing of all that has blocked the loop
   MESSAGE("longest gap between ticks: ",
-          std::chrono::duration_cast<milliseconds>(pool.world.longest_gap).count(), " ms");
+          std::chrono::duration_cast<milliseconds>(pool.world.max_gap).count(), " ms");
 }

@@ -28,7 +28,7 @@ class World {
   World() {
     loop.on_tick([this] {  // so that a deadline is looked at
       const auto now = std::chrono::steady_clock::now();
-      if (until_ran_) longest_gap = std::max(longest_gap, now - last_tick_);
+      if (until_ran_) max_gap = std::max(max_gap, now - last_tick_);
       last_tick_ = now;
       until_ran_ = true;
     });
@@ -55,7 +55,7 @@ class World {
   }
 
   reactor::Loop loop;
-  std::chrono::steady_clock::duration longest_gap{};  ///< between two ticks of 100 ms
+  std::chrono::steady_clock::duration max_gap{};  ///< between two ticks of 100 ms
 
  private:
   std::chrono::steady_clock::time_point last_tick_;

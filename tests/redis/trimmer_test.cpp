@@ -79,7 +79,7 @@ TEST_CASE(
   for (const bool is_long : {true, false}) {
     StoreBench bench;
     int deleted = 0;
-    const drivers::redis::TrimSettings settings{.longest_stop = Duration{is_long ? 0 : 600'000}};
+    const drivers::redis::TrimSettings settings{.max_stop = Duration{is_long ? 0 : 600'000}};
     Trimmer trimmer{bench.loop, bench.held_lease(), kKeys, settings,
                     [&](auto, auto) { ++deleted; }};
     trimmer.set_hosts({kHost});

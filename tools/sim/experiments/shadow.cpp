@@ -58,7 +58,7 @@ struct Shadow::Run {
   PoolCopy copy;
   std::optional<Simulation> simulation{};
   std::map<actors::VmId, std::size_t> vms{};  ///< the index of each VM in the world
-  actors::EnergyAccounts books{{}};
+  actors::EnergyAccounts accounts{{}};
   actors::ports::Joules booked{};
   reactor::Duration age{};
 
@@ -115,7 +115,7 @@ void Shadow::follow_watts(const actors::Pool& real) {
   for (const auto& [id, copy] : run_->pool().hosts) {
     const auto host = real.hosts.find(id);
     if (host == real.hosts.end() || copy.metered == host->second.watts()) continue;
-    run_->books.calibrate(id, host->second.watts().model());
+    run_->accounts.calibrate(id, host->second.watts().model());
     run_->simulation->controller().calibrated(id, host->second.watts());
   }
 }
@@ -166,8 +166,8 @@ void Shadow::end_vms(const actors::Pool& real) {
 }
 
 void Shadow::book() {
-  run_->books.book(reactor::Instant{run_->age}, run_->pool());
-  const actors::ports::Joules before = std::exchange(run_->booked, run_->books.sum());
+  run_->accounts.book(reactor::Instant{run_->age}, run_->pool());
+  const actors::ports::Joules before = std::exchange(run_->booked, run_->accounts.sum());
   savings_.all_awake_j += run_->booked.all_awake - before.all_awake;
   savings_.used_j += run_->booked.total() - before.total();
   savings_.covered += kShadowStep;

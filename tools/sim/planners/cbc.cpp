@@ -35,16 +35,16 @@ Result<std::set<std::string>> read_solution(const fs::path& file) {
 // Cuts, preprocessing and heuristics take most of the time for such small problems. So the
 // heuristics run only if the search finds nothing without them.
 Result<std::set<std::string>> solve_in(const fs::path& folder, const std::string& program,
-                                       int most_nodes, bool heuristics = false) {
+                                       int max_nodes, bool heuristics = false) {
   const fs::path problem = folder / "problem.lp", solution = folder / "solution";
   std::ofstream{problem} << program;
   if (!run_quietly({"cbc", problem, "-cuts", "off", "-preprocess", "off", "-strong", "0",
                     "-heuristics", heuristics ? "on" : "off", "-maxNodes",
-                    std::to_string(most_nodes), "-solve", "-solution", solution}))
+                    std::to_string(max_nodes), "-solve", "-solution", solution}))
     return Error{Errc::refused, "the solver `cbc` failed"};
   auto found = read_solution(solution);
   if (heuristics || !found.ok() || !found.value().empty()) return found;
-  return solve_in(folder, program, most_nodes, true);
+  return solve_in(folder, program, max_nodes, true);
 }
 
 }  // namespace
@@ -53,12 +53,12 @@ bool has_cbc() {
   return run_quietly({"cbc", "-quit"});
 }
 
-Result<std::set<std::string>> solve_with_cbc(const std::string& program, int most_nodes) {
+Result<std::set<std::string>> solve_with_cbc(const std::string& program, int max_nodes) {
   std::error_code ignored;
   std::string folder = fs::temp_directory_path(ignored) / "nemuri-cbc-XXXXXX";
   if (::mkdtemp(folder.data()) == nullptr)
     return Error{Errc::refused, folder + ": cannot create this folder; set TMPDIR to another one"};
-  auto solution = solve_in(folder, program, most_nodes);
+  auto solution = solve_in(folder, program, max_nodes);
   fs::remove_all(folder, ignored);
   return solution;
 }

@@ -13,6 +13,6 @@ bool has_cbc();
 /// Solves an integer program in the LP format, and returns the variables that are 1. Empty: the
 /// solver found no solution. The limit counts nodes of the search, not time, so that each machine
 /// gets the same answer. Errors: refused (the solver did not run, or gave no answer).
-reactor::Result<std::set<std::string>> solve_with_cbc(const std::string& program, int most_nodes);
+reactor::Result<std::set<std::string>> solve_with_cbc(const std::string& program, int max_nodes);
 
 }  // namespace planners
