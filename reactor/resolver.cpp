@@ -16,13 +16,8 @@ namespace {
 
 Result<std::string> first_address(const std::string& name, int status, const addrinfo* found) {
   std::array<char, 64> text{};
-  if (status == 0 && found != nullptr) {
-    const bool ipv6 = found->ai_family == AF_INET6;
-    status = ipv6 ? uv_ip6_name(reinterpret_cast<const sockaddr_in6*>(found->ai_addr), text.data(),
-                                text.size())
-                  : uv_ip4_name(reinterpret_cast<const sockaddr_in*>(found->ai_addr), text.data(),
-                                text.size());
-  }
+  if (status == 0 && found != nullptr)
+    status = uv_ip_name(found->ai_addr, text.data(), text.size());
   if (status == 0 && text.front() != '\0') return std::string{text.data()};
   return Error{Errc::unreachable, "cannot look up \"" + name +
                                       "\": " + (status < 0 ? uv_strerror(status) : "nothing")};

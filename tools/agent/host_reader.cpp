@@ -28,9 +28,7 @@ struct Names {
 constexpr Names kV1{"/memory.usage_in_bytes", "/memory.limit_in_bytes", "total_inactive_file"};
 constexpr Names kV2{"/memory.current", "/memory.max", "inactive_file"};
 
-std::optional<std::int64_t> value_of(const std::string& path, std::string_view key) {
-  const auto text = read_file(path);
-  std::string_view rest{text ? *text : std::string_view{}};
+std::optional<std::int64_t> value_of(std::string_view rest, std::string_view key) {
   while (!rest.empty()) {
     std::string_view line = next_line(rest);
     if (next_word(line) == key) return actors::to_number(next_word(line));
@@ -38,22 +36,22 @@ std::optional<std::int64_t> value_of(const std::string& path, std::string_view k
   return std::nullopt;
 }
 
+std::string text_of(const std::string& path) {
+  return read_file(path).value_or("");
+}
+
 void read_memory(const std::string& folder, const Names& names, CgroupUse& use) {
   const auto limit = read_number(folder + names.limit);
   if (limit && *limit < kNoLimit) use.memory_limit = actors::Kib{*limit / 1024};
   const auto usage = read_number(folder + names.usage);
   if (!usage) return;
-  const auto droppable = value_of(folder + "/memory.stat", names.droppable).value_or(0);
+  const auto droppable = value_of(text_of(folder + "/memory.stat"), names.droppable).value_or(0);
   use.memory = actors::Kib{std::max<std::int64_t>(*usage - droppable, 0) / 1024};
 }
 
 reactor::Error unreadable(const std::string& path) {
   return {reactor::Errc::refused,
           "reading " + path + ": not there, or not what was expected in it"};
-}
-
-std::string text_of(const std::string& path) {
-  return read_file(path).value_or("");
 }
 
 std::optional<Memory> machine_memory(const AgentSettings& settings) {
@@ -72,13 +70,7 @@ std::optional<std::int64_t> busy_time(std::string_view stat, std::int64_t ticks_
 }
 
 std::optional<Memory> memory_use(std::string_view meminfo) {
-  std::optional<std::int64_t> total, available;
-  while (!meminfo.empty() && !(total && available)) {
-    std::string_view line = next_line(meminfo);
-    const std::string_view name = next_word(line);
-    if (name == "MemTotal:") total = actors::to_number(next_word(line));
-    if (name == "MemAvailable:") available = actors::to_number(next_word(line));
-  }
+  const auto total = value_of(meminfo, "MemTotal:"), available = value_of(meminfo, "MemAvailable:");
   if (!total || !available) return std::nullopt;
   return Memory{{*total}, {std::max<std::int64_t>(*total - *available, 0)}};
 }
@@ -102,7 +94,7 @@ std::optional<CgroupUse> read_cgroup(const std::string& folder) {
     read_memory(folder, kV1, use);
     return use;
   }
-  const auto microseconds = value_of(folder + "/cpu.stat", "usage_usec");
+  const auto microseconds = value_of(text_of(folder + "/cpu.stat"), "usage_usec");
   if (!microseconds) return std::nullopt;
   use.cpu_us = *microseconds;
   read_memory(folder, kV2, use);

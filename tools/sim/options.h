@@ -35,4 +35,9 @@ std::string scenario_file(const std::string& path);
 /// The name of a scenario: its folder if the file is scenario.yaml, otherwise the file's stem.
 std::string scenario_name(const std::string& path);
 
+// nemuri sim: simulates a scenario once or many times, prints a table and writes files.
+/// Returns the exit code: 0 all is well, 1 a rule was broken or a file could not be written, 2
+/// wrong options or scenario.
+int simulate(const SimOptions& options);
+
 }  // namespace tools::sim

@@ -1,5 +1,3 @@
-#include "tools/sim/sim.h"
-
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -10,6 +8,7 @@
 #include "tools/base/command.h"
 #include "tools/sim/campaign.h"
 #include "tools/sim/comparison.h"
+#include "tools/sim/options.h"
 #include "tools/sim/pictures.h"
 #include "tools/sim/report/page.h"
 #include "tools/sim/summary.h"

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "actors/base/text.h"
+#include "drivers/redis/text.h"
 #include "tools/agent/agent.h"
 #include "tools/agent/command_line/options.h"
 #include "tools/agent/membership.h"
@@ -216,6 +217,10 @@ void add_agent(CLI::App& app, int& exit_code) {
     check_needed(agent, *options);
     exit_code = run(*options);
   });
+}
+
+std::string no_address(const std::string& text) {
+  return drivers::redis::is_address(text) ? "" : text + " is neither an IP address nor a host name";
 }
 
 }  // namespace tools::agent

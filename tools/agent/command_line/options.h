@@ -13,7 +13,4 @@ void add_agent(CLI::App& app, int& exit_code);
 /// Returns an error text if `text` is not an IP address or a host name. Empty: it is valid.
 std::string no_address(const std::string& text);
 
-/// Parses a time option (`500ms`, `10s`, `5m`, `1h`) into milliseconds. The unit is required.
-CLI::Validator time_with_unit();
-
 }  // namespace tools::agent

@@ -1,7 +1,6 @@
 // The options and help texts of the commands that act on VMs, hosts and the pool.
 #include <memory>
 
-#include "tools/agent/command_line/options.h"
 #include "tools/cli/command_line/pool_options.h"
 #include "tools/cli/commands.h"
 
@@ -116,7 +115,7 @@ void add_end_time(CLI::App& command, std::optional<reactor::Duration>& time) {
                             .add_option_function<std::int64_t>(
                                 "--for", set, "End it after this time, such as 30m or 2h")
                             ->option_text("TIME")
-                            ->transform(agent::time_with_unit())
+                            ->transform(time_with_unit())
                             ->check(CLI::Validator{no_length, ""});
   command
       .add_option_function<std::int64_t>("--until", set,
@@ -172,7 +171,7 @@ void add_wake(CLI::App& app, int& exit_code) {
       .add_option("--watch", options->watch_ms,
                   "How long to wait until the power state is on, 0s to 10m; default: 10s")
       ->option_text("TIME")
-      ->transform(agent::time_with_unit())
+      ->transform(time_with_unit())
       ->check(CLI::Range(0, 600'000));
   on_pool(command, exit_code, Needs::hosts, options, cli::wake_them);
 }

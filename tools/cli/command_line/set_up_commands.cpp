@@ -157,7 +157,7 @@ void add_doctor(CLI::App& app, int& exit_code) {
       .add_option("--limit", options->limit_ms,
                   "How long to wait for Redis and for each libvirt, 1s to 60s; default: 5s")
       ->option_text("TIME")
-      ->transform(agent::time_with_unit())
+      ->transform(time_with_unit())
       ->check(CLI::Range(1'000, 60'000));
   on_pool(command, exit_code, Needs::hosts, options, cli::run_doctor);
 }

@@ -3,7 +3,7 @@
 
 #include "tools/cli/command_line/pool_options.h"
 #include "tools/cli/commands.h"
-#include "tools/sim/sim.h"
+#include "tools/sim/options.h"
 
 namespace tools::cli {
 

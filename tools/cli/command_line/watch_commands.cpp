@@ -1,7 +1,6 @@
 // The options and help texts of the commands that only read.
 #include <memory>
 
-#include "tools/agent/command_line/options.h"
 #include "tools/cli/command_line/pool_options.h"
 #include "tools/cli/commands.h"
 
@@ -53,7 +52,7 @@ void add_tail(CLI::App& app, int& exit_code) {
   command
       .add_option("--since", options->since_ms, "Begin with the lines of the last 30s, 10m or 1h")
       ->option_text("TIME")
-      ->transform(agent::time_with_unit());
+      ->transform(time_with_unit());
   on_pool(command, exit_code, Needs::controller, options, cli::tail);
 }
 
@@ -72,7 +71,7 @@ void on_energy(CLI::App& command, int& exit_code, const std::shared_ptr<EnergyOp
   command
       .add_option("--since", options->since_ms, "How far back, such as 12h or 30d; default: 24h")
       ->option_text("TIME")
-      ->transform(agent::time_with_unit());
+      ->transform(time_with_unit());
   on_pool(command, exit_code, Needs::records, options, action);
 }
 

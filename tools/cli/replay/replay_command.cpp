@@ -18,7 +18,7 @@
 #include "tools/cli/json_output.h"
 #include "tools/cli/replay/journal_source.h"
 #include "tools/cli/replay/recorded_loads.h"
-#include "tools/sim/sim.h"
+#include "tools/sim/options.h"
 
 namespace tools::cli {
 
