@@ -247,6 +247,7 @@ ROW(start_begun, "is being started on {about}"),
 ROW(start_awaits_other, "waits until {detail} is awake, and shows that the VM does not run there"),
 ROW(start_queued, "waits until libvirt on {about} has started another VM"),
 ROW(start_slow, "waits for libvirt on {about}, which is still starting it"),
+ROW(start_not_sent, "waits for its start, because Redis does not answer or libvirt is busy"),
 ROW(start_locked,
     "waits up to {0d} for the lock of a disk; shared storage keeps the locks of a dead host for a "
     "while, NFSv4 for about 90 s, and NFSv3 until that host boots"),

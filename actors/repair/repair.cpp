@@ -69,9 +69,7 @@ RepairOutcome Repair::on(Instant now, const RepairFacts& facts, const RepairEven
   return std::visit([&](const auto& known) { return this->take(now, facts, known); }, event);
 }
 
-// A start that has failed because the journal could not be written is repeated.
 RepairOutcome Repair::take(Instant now, const RepairFacts& facts, const reactor::Tick& /*tick*/) {
-  if (phase_ == Phase::delegated && !facts.step_goes_on && !facts.may_act) phase_ = Phase::waiting;
   if (phase_ == Phase::delegated && !facts.step_goes_on) {
     failure_ = step().boots() ? "it has not started"
                               : "check both hosts and their network, and try again; if nothing "

@@ -35,7 +35,7 @@ StartStep Start::take(Instant /*now*/, const SizeRead& size) {
 StartStep Start::take(Instant now, const StartFacts& facts) {
   if (facts.host_wakes) return wait({ReasonCode::awaits_host});
   if (phase_ > StartPhase::starting) return wait_for_vm(now, facts);
-  if (phase_ >= StartPhase::locked && now < until_) return {.deadline = until_};
+  if (phase_ >= StartPhase::backoff && now < until_) return {.deadline = until_};
   if (phase_ == StartPhase::starting) return wait({ReasonCode::start_slow});
   if (!facts.host_is_busy) return prepare(now, facts);
   if (phase_ == StartPhase::checked) phase_ = StartPhase::wanted;  // too old by then
@@ -44,7 +44,8 @@ StartStep Start::take(Instant now, const StartFacts& facts) {
 
 StartStep Start::take(Instant now, const StartAnswered& answer) {
   const auto& error = answer.error;
-  if (error && error->code == reactor::Errc::locked) return wait_for_lock(now, error->detail);
+  if (error && (error->code == reactor::Errc::locked || error->code == reactor::Errc::busy))
+    return back_off(now, *error);
   if (error && error->code != reactor::Errc::outcome_unknown)
     return {StartAction::libvirt_refused, in_quotes(error->detail)};
   enter(error ? StartPhase::late : StartPhase::started, now + kStartTakes);
@@ -55,7 +56,7 @@ StartStep Start::take(Instant now, const StartAnswered& answer) {
 // host that has woken meanwhile may show another definition. So we check again before the start.
 StartStep Start::prepare(Instant now, const StartFacts& facts) {
   if (!facts.why_unusable.empty()) return {StartAction::refused, facts.why_unusable};
-  if (phase_ == StartPhase::locked) phase_ = StartPhase::wanted;
+  if (phase_ == StartPhase::backoff) phase_ = StartPhase::wanted;
   const bool is_checked = phase_ == StartPhase::checked;
   if (const auto& other = facts.may_run_on) {
     if (!other->why_not.empty()) return {StartAction::refused, other->why_not};
@@ -71,7 +72,7 @@ StartStep Start::prepare(Instant now, const StartFacts& facts) {
     return {StartAction::ask_hosts};
   }
   enter(StartPhase::starting, now + kUsualStart);
-  if (!locked_since_) waits_.reset();
+  if (!failing_since_) waits_.reset();
   return {StartAction::call_libvirt};
 }
 
@@ -98,12 +99,14 @@ StartStep Start::wait_for_room(Instant now, const StartFacts& facts) {
 }
 
 // An autostart has its own retries, and would delay the other VMs of its host.
-StartStep Start::wait_for_lock(Instant now, const std::string& error) {
-  if (!locked_since_) locked_since_ = now;
-  const Instant end = *locked_since_ + kLockLasts;
+StartStep Start::back_off(Instant now, const reactor::Error& error) {
+  const bool locked = error.code == reactor::Errc::locked;
+  if (!failing_since_) failing_since_ = now;
+  const Instant end = *failing_since_ + kLockLasts;
   if (kind_ == StartKind::autostart || now >= end)
-    return {StartAction::refused, kLockAdvice + in_quotes(error)};
-  enter(StartPhase::locked, now + kLockRetry);
+    return {StartAction::refused, (locked ? kLockAdvice : "") + in_quotes(error.detail)};
+  enter(StartPhase::backoff, now + kLockRetry);
+  if (!locked) return wait({.code = ReasonCode::start_not_sent, .clears_at = end});
   return wait({.code = ReasonCode::start_locked, .values = {kLockLasts.count()}, .clears_at = end});
 }
 
@@ -122,7 +125,7 @@ StartStep Start::wait_for_vm(Instant now, const StartFacts& facts) {
 StartStep Start::wait(const Reason& why) {
   const bool is_attempt =
       why.code == ReasonCode::start_slow || why.code == ReasonCode::start_queued;
-  if ((locked_since_ && is_attempt) || std::exchange(waits_, why) == why) return {};
+  if ((failing_since_ && is_attempt) || std::exchange(waits_, why) == why) return {};
   return {.line = why};
 }
 

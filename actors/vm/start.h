@@ -14,13 +14,13 @@ enum class StartPhase {
   wanted,    ///< its host may still sleep
   checked,   ///< its host is awake, and the other hosts were asked once more
   no_room,   ///< other VMs have to leave first
-  locked,    ///< the storage has refused the lock of a disk; the start is repeated
+  backoff,   ///< a disk is locked, or the call could not be made; the start is repeated
   starting,  ///< libvirt starts it
   late,      ///< the connection to libvirt ended before its answer
   started    ///< libvirt says that it runs, but no poll has shown it yet
 };
 constexpr auto names(StartPhase) {
-  return std::array{"wanted"sv,   "checked"sv, "no_room"sv, "locked"sv,
+  return std::array{"wanted"sv,   "checked"sv, "no_room"sv, "backoff"sv,
                     "starting"sv, "late"sv,    "started"sv};
 }
 
@@ -99,7 +99,7 @@ class Start {
 
   static void fields(auto& archive, auto& self) {
     archive("kind", self.kind_)("name", self.name_)("memory_kib", self.memory_);
-    archive("phase", self.phase_)("until", self.until_)("locked_since", self.locked_since_);
+    archive("phase", self.phase_)("until", self.until_)("failing_since", self.failing_since_);
     archive("waits", self.waits_);
   }
 
@@ -110,7 +110,7 @@ class Start {
   StartStep prepare(reactor::Instant now, const StartFacts& facts);
   StartStep wait_for_answer(reactor::Instant now, const StartFacts::OtherHost& other);
   StartStep wait_for_room(reactor::Instant now, const StartFacts& facts);
-  StartStep wait_for_lock(reactor::Instant now, const std::string& error);
+  StartStep back_off(reactor::Instant now, const reactor::Error& error);
   StartStep wait_for_vm(reactor::Instant now, const StartFacts& facts);
   StartStep wait(const Reason& why);
   void enter(StartPhase phase, reactor::Instant until) {
@@ -123,7 +123,7 @@ class Start {
   Kib memory_;
   StartPhase phase_ = StartPhase::wanted;
   reactor::Instant until_{};  ///< time limit of the phase
-  std::optional<reactor::Instant> locked_since_;
+  std::optional<reactor::Instant> failing_since_;
   std::optional<Reason> waits_;
 };
 
