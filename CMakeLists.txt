@@ -164,7 +164,7 @@ nemuri_library(drivers_scenario drivers/sim/scenario drivers_config PkgConfig::Z
 nemuri_library(drivers_sim drivers/sim drivers_scenario actors_agent)
 nemuri_library(experiments tools/sim/experiments drivers_sim views)
 nemuri_library(planners tools/sim/planners drivers_os)
-nemuri_library(tools_base tools/base drivers_config drivers_redis drivers_power)
+nemuri_library(tools_base tools/base drivers_openstack drivers_config drivers_redis drivers_power)
 nemuri_library(sim_tool tools/sim tools_base experiments planners report drivers_redis)
 nemuri_library(sim_live tools/sim/live drivers_sim agent)
 nemuri_library(doctor tools/cli/doctor tools_base drivers_libvirt fmt::fmt)
