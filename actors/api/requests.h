@@ -125,7 +125,7 @@ struct Repair : Command {
 struct Maintenance : Command {
   static constexpr auto kKind = "maintenance"sv;
   std::vector<HostId> hosts{};
-  bool on = true;                  ///< false: end it
+  bool on = true;                  ///< the default is true; false: end it
   std::optional<Duration> time{};  ///< none: until it is ended
   static void fields(auto& archive, auto& self) {
     Command::fields(archive, self);
@@ -170,7 +170,7 @@ struct Pause : Command {
   static constexpr auto kKind = "pause"sv;
   // Scripts must not fail because the controller has just started.
   static constexpr std::optional kIfNotLeading{reactor::Errc::busy};
-  bool on = true;                  ///< false: end the pause
+  bool on = true;                  ///< the default is true; false: end the pause
   std::optional<Duration> time{};  ///< none: until it is ended
   static void fields(auto& archive, auto& self) {
     Command::fields(archive, self);

@@ -219,7 +219,11 @@ VmRepair repair_of(const Case& one) {
     const KeptDefinition& used = one.definitions.at(step.from);
     out.memory = used.summary.needs.memory;
     out.disks_digest = used.summary.disks_digest;
-    if (used.autostart) out.steps.push_back({RepairAction::autostart, step.host});
+    // A VM without a permanent definition has no flag, so it gets that of the definition that goes.
+    const bool inherits =
+        step.action == RepairAction::persist &&
+        std::ranges::any_of(one.definitions, [](auto& it) { return it.second.autostart; });
+    if (used.autostart || inherits) out.steps.push_back({RepairAction::autostart, step.host});
   }
   for (RepairStep& step : out.steps)
     step.text = to_text(step, one.facts);
@@ -284,6 +288,9 @@ RepairPlan plan_for(const Knowledge& known, Findings& findings) {
   for (Case& one : findings.cases) {
     assessor.judge(one);
     const auto& [why, steps, refused] = one.verdict;
+    if (of_host && one.facts.silent == out.question.host)
+      return {.host = one.facts.silent->text + " has just gone silent. Try again.",
+              .refused = true};
     if (one.facts.silent && findings.life.life == Liveness::dead)
       return {.question = findings.question, .host = why, .refused = true};
     out.refused |= refused;

@@ -132,8 +132,9 @@ std::optional<Verdict> Planner::why_not_new(const Copy* best,
         "host has all that it needs, type `nemuri recover {2} --on HOST`.",
         from.text, definition->tie, vm_.name);
   if (to) return std::nullopt;
-  return refuse("fits on no host. Stop another VM, or type `nemuri recover {} --on HOST`.",
-                vm_.name);
+  return refuse(
+      "fits on no host. Stop another VM, end a maintenance, or type `nemuri recover {} --on HOST`.",
+      vm_.name);
 }
 
 // A VM starts only when its other definitions are gone. But a VM that stays off gets its new

@@ -83,7 +83,7 @@ RepairOutcome Repair::take(Instant now, const RepairFacts& facts, const reactor:
                          : RepairOutcome{.end = Reason{ReasonCode::repair_done}};
   if (now >= saved_.until)
     return abandon_repair("it has made no progress for " + age_text(kTimeout));
-  if (!facts.may_act) return wait(now, "this controller leads and knows all hosts");
+  if (!facts.may_act) return wait(now, "this controller has Redis, and has tried all hosts");
   if (facts.silent) return end_step(now, facts.silent->text + " does not answer");
   if (facts.awaited) return wait(now, facts.awaited->text + " is awake");
   phase_ = saved_.checked ? Phase::searching : Phase::calling;

@@ -65,6 +65,14 @@ std::optional<Wait> host_waits(Instant now, const Pool& pool, const Host& host) 
   const HostActor& actor = host.actor;
   const bool powers_off = actor.profile().powers_off();
   if (const auto doubt = why_may_be_on(host)) return wait_of(now, *doubt);
+  if (actor.record().is_dead())
+    return wait_of(now, {ReasonCode::declared_dead, {}, host.name().text});
+  const auto is_old = [&](const VmId& vm) {
+    return pool.inventory.at(vm).on(host.name()).is_old();
+  };
+  if (actor.in_maintenance() && actor.connected() && !actor.record().maintenance_until() &&
+      std::ranges::any_of(host.copies->all, is_old))
+    return Wait{"`nemuri recover " + host.name().text + "`, for its outdated definitions"};
   if (actor.in_maintenance())
     return Wait{"its maintenance to end", {}, time_left(now, actor.record().maintenance_until())};
   if (actor.state() == HostState::switched_off) return wait_of(now, {.code = ReasonCode::went_off});

@@ -140,6 +140,13 @@ class Recover(PoolTest):
         self.assertEqual((code, "qemu-img check" in said), (0, True), said)
         self.assertEqual(self.states("vm0"), {here: "running"})
         self.wait(actor="vm", name="vm0", to="running", after=mark)
+
+        self.virsh(here, "autostart", "vm0")
+        self.virsh(other, "create", self.file_of_vm0())
+        self.recover("vm0", "--keep", other, "--yes", says="done: give it a permanent definition")
+        self.assertEqual(self.states("vm0"), {other: "running"})
+        self.assertEqual(self.virsh(other, "list", "--autostart", "--name").split(), ["vm0"])
+        self.virsh(other, "autostart", "--disable", "vm0")
         self.replay()
 
     @needs_postcopy
@@ -220,6 +227,7 @@ class Recover(PoolTest):
         self.lab("wake", dead)
         self.wait(actor="host", name=dead, to="awake")
         self.assertEqual(self.states("vm0"), {dead: "shut off", other: "running"})
+        self.assertIn(f"`nemuri recover {dead}`", str(self.controller.status()["hosts"]))
         self.recover(dead, "--yes")
         self.assertEqual(self.states("vm0"), {other: "running"})
         self.assertEqual(self.states("template"), {other: "shut off"})
