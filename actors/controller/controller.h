@@ -21,9 +21,8 @@ struct Ports {
   ports::HostWake& wake;
   ports::AgentCommands& commands;
   ports::Store& store;
-  ports::Cloud* cloud = nullptr;  ///< for Settings::manager
-  ports::Definitions* definitions =
-      nullptr;  ///< null: no definitions are kept, and nothing is repaired
+  ports::Cloud* cloud = nullptr;              ///< for Settings::manager
+  ports::Definitions* definitions = nullptr;  ///< null: nothing can be repaired
 
   ports::Migrator& migrator() const {
     if (cloud) return *cloud;

@@ -1,6 +1,6 @@
 // The numbers by which `pack` decides. Each comment names the situation that needs the number.
-// Behind a number stands the scenario of tests/scenarios, or the test, that reacts most when it is
-// four times larger or smaller. Where none stands, none reacts.
+// Behind a number stands the scenario of tests/scenarios, or the test, that reacts when it becomes
+// several times larger or smaller. Where none stands, no such scenario is known.
 // After a change, `tools/test sim` checks the goals of all scenarios. Source: planner.md.
 #pragma once
 

@@ -121,7 +121,7 @@ class EventLoop {
   reactor::Loop& loop_;
   uv_async_t* wake_;
   std::map<int, Poll*> polls_;            ///< by the watch's id; libuv's close callback frees them
-  std::map<int, reactor::Timer> timers_;  ///< by the timeout's id; freed like polls_
+  std::map<int, reactor::Timer> timers_;  ///< by the timeout's id
 
   // Under the mutex.
   std::map<int, Watch> watches_;

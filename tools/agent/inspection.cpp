@@ -69,8 +69,7 @@ struct QemuProcess {
     struct stat state{};
     if (stat(pid_file.c_str(), &state) != 0) return;
     began = std::chrono::seconds{state.st_mtime};
-    if (wall_clock() - began < std::chrono::seconds{5})
-      return;  // it may still be opening its disks
+    if (wall_clock() - began < std::chrono::seconds{5}) return;  // it may still open its disks
     const auto folder = std::filesystem::path{settings.proc} / first_word(pid_file);
     std::error_code closed;
     for (const std::string& fd : names_in(folder / "fd"))

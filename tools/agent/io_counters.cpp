@@ -20,9 +20,8 @@ using SysPath = std::filesystem::path;
 
 std::vector<SysPath> sys_entries(const SysPath& folder) {
   std::vector<SysPath> entries;
-  std::error_code error;
-  for (std::filesystem::directory_iterator at{folder, error}, end; at != end; at.increment(error))
-    entries.push_back(at->path());
+  for (const std::string& name : names_in(folder))
+    entries.push_back(folder / name);
   return entries;
 }
 

@@ -74,8 +74,7 @@ int replay(const ReplayOptions& options);
 
 int print_settings(bool json);
 
-// How the lines of the tail look on a terminal.
-/// For example:
+/// A line of the tail, as a terminal shows it:
 /// "14:03:07.412  vm web1           running -> waiting        h1 is overloaded: ..."
 std::string to_terminal(const api::TailLine& line, bool colour);
 

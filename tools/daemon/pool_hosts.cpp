@@ -5,15 +5,33 @@
 #include "drivers/power/meters.h"
 #include "drivers/power/power_driver_factory.h"
 #include "drivers/sim/models.h"
+#include "reactor/scheduler.h"
 #include "tools/base/wall_clock.h"
 #include "tools/sim/live/redis_agents.h"
-#include "tools/sim/live/since_start.h"
 
 namespace tools::daemon {
 
 using drivers::config::Loaded;
 
 namespace {
+
+// Wraps a scheduler so that its time begins at zero, because a scenario counts the times of its
+// loads and faults from zero.
+class SinceStart final : public reactor::Scheduler {
+ public:
+  explicit SinceStart(reactor::Scheduler& loop)
+      : loop_(loop), start_(loop.now().time_since_epoch()) {}
+
+  reactor::Instant now() const override { return loop_.now() - start_; }
+  void post(reactor::Work work) override { loop_.post(std::move(work)); }
+  void after(reactor::Duration delay, reactor::Work work) override {
+    loop_.after(delay, std::move(work));
+  }
+
+ private:
+  reactor::Scheduler& loop_;
+  const reactor::Duration start_;
+};
 
 class RealHosts final : public PoolHosts {
  public:
@@ -79,7 +97,7 @@ class SimulatedHosts final : public PoolHosts {
   void configure(const Loaded& /*config*/) override {}
 
  private:
-  sim::SinceStart clock_;
+  SinceStart clock_;
   sim::RedisAgents agents_;
   drivers::sim::Models models_;
 };

@@ -86,7 +86,7 @@ std::vector<Row> judge(const PoolSeen& pool, const actors::Settings& settings);
 /// None: no agent has answered. Pure.
 std::optional<Row> judge(PoolSeen pool, const actors::Settings& settings, const NewVm& vm);
 
-// The doctor's output: a table, then each problem and how to fix it. It can also be JSON.
+/// The doctor's output: a table, then each problem and how to fix it.
 std::string as_text(const PoolSeen& pool, const std::vector<Row>& rows);
 
 /// Returns the result as one line of JSON.

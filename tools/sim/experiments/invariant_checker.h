@@ -68,8 +68,7 @@ class InvariantChecker final : private sim::WorldListener {
   std::vector<actors::VmId> leaving_;  ///< VMs that began to wait or to move in this turn
   std::map<actors::HostId, std::set<actors::VmId>> tickets_;  ///< some may be returned by now
   std::optional<actors::VmId> given_up_;  ///< the operator lets the repair drop its memory
-  std::set<std::size_t>
-      to_boot_;  ///< the operator has confirmed their start, and so speaks for their owner
+  std::set<std::size_t> to_boot_;         ///< the operator has confirmed their start
   std::vector<std::string> broken_;
   std::int64_t migrations_ = 0, suspends_ = 0;
 };

@@ -76,9 +76,8 @@ class Shadow {
   std::unique_ptr<Run> run_;
 };
 
-// Finds the VMs and settings that keep hosts awake in the shadow of a dry run.
-/// Returns a sentence for each limit, by a key that names its cause. `now` is on the clock of
-/// `real`.
+/// The VMs and settings that keep hosts awake in the shadow: a sentence for each, by a key that
+/// names its cause. `now` is on the clock of `real`.
 std::map<std::string, std::string> saving_limits(reactor::Instant now, const actors::Pool& real,
                                                  const actors::Pool& shadow);
 
