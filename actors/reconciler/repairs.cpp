@@ -20,7 +20,12 @@ void Repairs::take(const input::Searched& event) {
 
 // For a new controller, each host is `unreachable` at first. Only a start needs the host's agent.
 RepairFacts Repairs::facts() const {
-  RepairFacts out{.may_act = !parts_.guard.why_not_leading() && parts_.guard.seen_all()};
+  RepairFacts out{.may_act = !parts_.guard.why_not_leading()};
+  const RepairPlan& plan = pool_.repair->saved().plan;
+  for (const auto& [id, host] : pool_.hosts)
+    out.may_act &= parts_.guard.synced() || parts_.guard.has_met(id) ||
+                   host.actor.record().is_dead() ||
+                   (plan.declares_dead && id == plan.question.host);
   const VmRepair* vm = pool_.repair->current();
   const bool boots = vm && vm->steps.front().boots();
   for (const HostId& id : pool_.repair->needs_now()) {

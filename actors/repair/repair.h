@@ -11,7 +11,7 @@ namespace actors {
 
 /// What the pool knows now. The repair gets this with each event.
 struct RepairFacts {
-  bool may_act = false;                       ///< this controller leads, and has met the hosts
+  bool may_act = false;  ///< this controller leads, and has met the hosts that are not dead
   std::optional<HostId> awaited{}, silent{};  ///< among Repair::needs_now()
   bool vm_is_active = false;  ///< the pool still counts the current VM as running or migrating
   bool step_goes_on = false;  ///< a Start or a Migration works on the current step

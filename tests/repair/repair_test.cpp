@@ -197,8 +197,9 @@ TEST_CASE_FIXTURE(BrokenPool, "repair: a target is silent for a while") {
   run.recover(kDeadHost);
   wait_for(ReasonCode::declared_dead);
   run.models().fail(FaultKind::agent_dead, {"h3"}, {});
-  fault(FaultKind::controller_killed, "", 5s);
+  fault(FaultKind::controller_killed, "", 20s);
   wait(1min);
+  INFO(tail);
   CHECK(run.reconciler().pool().repair.value().activity() == "it waits until h3 is awake");
   SUBCASE("it returns") {
     run.models().mend(FaultKind::agent_dead, {"h3"});
