@@ -111,11 +111,8 @@ std::string no_length(const std::string& ms) {
 /// Adds --for and --until. Both set `time`.
 void add_end_time(CLI::App& command, std::optional<reactor::Duration>& time) {
   const auto set = [&time](std::int64_t ms) { time.emplace(ms); };
-  CLI::Option* length = command
-                            .add_option_function<std::int64_t>(
-                                "--for", set, "End it after this time, such as 30m or 2h")
-                            ->option_text("TIME")
-                            ->transform(time_with_unit())
+  CLI::Option* length = as_time(command.add_option_function<std::int64_t>(
+                                    "--for", set, "End it after this time, such as 30m or 2h"))
                             ->check(CLI::Validator{no_length, ""});
   command
       .add_option_function<std::int64_t>("--until", set,
@@ -167,11 +164,9 @@ void add_wake(CLI::App& app, int& exit_code) {
       "Exit codes: 0 all requests were sent, 1 not all, 2 wrong usage or configuration.");
   command.add_option("HOST", options->hosts, "Names of hosts in conf.yaml");
   command.add_flag("--all", options->all, "Wake all hosts that have `wake` in conf.yaml");
-  command
-      .add_option("--watch", options->watch_ms,
-                  "How long to wait until the power state is on, 0s to 10m; default: 10s")
-      ->option_text("TIME")
-      ->transform(time_with_unit())
+  as_time(
+      command.add_option("--watch", options->watch_ms,
+                         "How long to wait until the power state is on, 0s to 10m; default: 10s"))
       ->check(CLI::Range(0, 600'000));
   on_pool(command, exit_code, Needs::hosts, options, cli::wake_them);
 }

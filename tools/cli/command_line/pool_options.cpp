@@ -50,13 +50,14 @@ void on_pool(CLI::App& command, int& exit_code, Needs needs,
   });
 }
 
-CLI::Validator time_with_unit() {
+CLI::Option* as_time(CLI::Option* option) {
   const std::map<std::string, std::int64_t> units{
       {"ms", 1}, {"s", 1'000}, {"m", 60'000}, {"h", 3'600'000}, {"d", 86'400'000}};
   const CLI::Validator not_negative{
       [](const std::string& text) { return text.starts_with('-') ? "must not be negative" : ""; },
       ""};
-  return CLI::AsNumberWithUnit(units, CLI::AsNumberWithUnit::UNIT_REQUIRED) & not_negative;
+  return option->option_text("TIME")->transform(
+      CLI::AsNumberWithUnit(units, CLI::AsNumberWithUnit::UNIT_REQUIRED) & not_negative);
 }
 
 }  // namespace tools::cli

@@ -66,6 +66,6 @@ void add_operator_commands(CLI::App& app, int& exit_code);
 void add_study_commands(CLI::App& app, int& exit_code);
 
 /// Parses a time option (`500ms`, `10s`, `5m`, `1h`) into milliseconds. The unit is required.
-CLI::Validator time_with_unit();
+CLI::Option* as_time(CLI::Option* option);
 
 }  // namespace tools::cli

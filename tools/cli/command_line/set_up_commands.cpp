@@ -153,11 +153,9 @@ void add_doctor(CLI::App& app, int& exit_code) {
       "VM", options->vms,
       "Names or UUIDs of VMs, or XML files of VMs that do not run yet; default: all running VMs");
   command.add_flag("--json", options->json, "Print one line of JSON");
-  command
-      .add_option("--limit", options->limit_ms,
-                  "How long to wait for Redis and for each libvirt, 1s to 60s; default: 5s")
-      ->option_text("TIME")
-      ->transform(time_with_unit())
+  as_time(
+      command.add_option("--limit", options->limit_ms,
+                         "How long to wait for Redis and for each libvirt, 1s to 60s; default: 5s"))
       ->check(CLI::Range(1'000, 60'000));
   on_pool(command, exit_code, Needs::hosts, options, cli::run_doctor);
 }

@@ -49,10 +49,8 @@ void add_tail(CLI::App& app, int& exit_code) {
   command.add_option("--vm", options->vm, "Show only this VM (name or UUID)");
   command.add_option("--host", options->host, "Show only this host");
   command.add_flag("--json", options->json, "Print lines of JSON");
-  command
-      .add_option("--since", options->since_ms, "Begin with the lines of the last 30s, 10m or 1h")
-      ->option_text("TIME")
-      ->transform(time_with_unit());
+  as_time(command.add_option("--since", options->since_ms,
+                             "Begin with the lines of the last 30s, 10m or 1h"));
   on_pool(command, exit_code, Needs::controller, options, cli::tail);
 }
 
@@ -68,10 +66,8 @@ void add_explain(CLI::App& app, int& exit_code) {
 /// Adds --since, and lets the command read the energy files.
 void on_energy(CLI::App& command, int& exit_code, const std::shared_ptr<EnergyOptions>& options,
                int (*action)(const EnergyOptions&)) {
-  command
-      .add_option("--since", options->since_ms, "How far back, such as 12h or 30d; default: 24h")
-      ->option_text("TIME")
-      ->transform(time_with_unit());
+  as_time(command.add_option("--since", options->since_ms,
+                             "How far back, such as 12h or 30d; default: 24h"));
   on_pool(command, exit_code, Needs::records, options, action);
 }
 

@@ -12,8 +12,8 @@ lab_agent() {
   need_awake "$1"
   case $2 in
     start) start_agent "$1" "${3:-}" ;;
-    stop) end_agent "$1" TERM ;;
-    kill) end_agent "$1" KILL ;;
+    stop) end_daemon agent "$1" TERM ;;
+    kill) end_daemon agent "$1" KILL ;;
     pid) agent_pid "$1" || die "$1: no agent runs" ;;
     *) bad_usage ;;
   esac
@@ -52,11 +52,3 @@ agent_in_host() {
     --address "$address" --migration-address "$address" --capacity-cores "$(cat "$home/capacity")" \
     --boot-id-file /run/nemuri/boot_id --cgroup /run/nemuri/cgroup --state-dir "$AGENT_STATE" "${suspend[@]}"
 }
-
-end_agent() {
-  local host=$1 signal=$2 pid
-  pid=$(agent_pid "$host") || return 0
-  kill "-$signal" "$pid"
-  wait_until 15 agent_is_gone "$host" || die "$host: the agent ($pid) does not end"
-}
-agent_is_gone() { ! agent_has_begun "$1"; }

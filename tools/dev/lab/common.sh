@@ -62,3 +62,11 @@ process_is() {
 }
 
 process_is_gone() { ! process_is "$@"; }
+
+is_gone() { ! "$1_pid" "$2" >/dev/null; }
+end_daemon() { # agent|libvirtd HOST SIGNAL
+  local pid
+  pid=$("$1_pid" "$2") || return 0
+  kill "-$3" "$pid"
+  wait_until 20 is_gone "$1" "$2" || die "$2: $1 ($pid) does not end"
+}

@@ -20,29 +20,20 @@ start_libvirtd() {
   return 1
 }
 
-libvirtd_is_gone() { ! libvirtd_pid "$1" >/dev/null; }
-
-end_libvirtd() {
-  local host=$1 signal=$2 pid
-  pid=$(libvirtd_pid "$host") || return 0
-  kill "-$signal" "$pid"
-  wait_until 20 libvirtd_is_gone "$host" || die "$host: libvirtd ($pid) does not end"
-}
-
 lab_kill_libvirtd() {
   need_awake "$1"
-  end_libvirtd "$1" KILL
+  end_daemon libvirtd "$1" KILL
 }
 
 lab_start_libvirtd() {
   need_awake "$1"
-  libvirtd_is_gone "$1" || return 0
+  is_gone libvirtd "$1" || return 0
   start_libvirtd "$1" || exit 1
   wait_until 30 libvirtd_answers "$1" || die "$1: libvirtd does not answer"
 }
 
 lab_restart_libvirtd() {
   need_awake "$1"
-  end_libvirtd "$1" TERM
+  end_daemon libvirtd "$1" TERM
   lab_start_libvirtd "$1"
 }

@@ -91,7 +91,7 @@ lab_standby() {
   end_node c1 TERM
   nemuri_in c1 standby add "$(address_of c2)" 2>/dev/null | in_node c2 sh >/dev/null || die "cannot prepare c2"
   start_node c1 && wait_until 60 leads c1 && start_node c2 || exit 1
-  for host in $(hosts); do end_agent "$host" TERM && start_agent "$host" || exit 1; done
+  for host in $(hosts); do end_daemon agent "$host" TERM && start_agent "$host" || exit 1; done
   wait_until 60 has_standby || die "c2 is not ready; see $(node_home c2)/log"
   echo "Try: tools/lab node c1 in nemuri status --config $LAB/nemuri/conf.yaml"
 }

@@ -57,7 +57,7 @@ lab_shutdown() {
   with_power_lock "$1" shut_host_down
 }
 
-shut_host_down() { end_agent "$1" TERM && end_libvirtd "$1" TERM && cut_power "$1"; }
+shut_host_down() { end_daemon agent "$1" TERM && end_daemon libvirtd "$1" TERM && cut_power "$1"; }
 
 lab_crash() {
   with_power_lock "$1" cut_power
