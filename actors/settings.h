@@ -96,10 +96,9 @@ struct MigrationSettings {
     archive("precopy_timeout_per_gib_ms", self.precopy_timeout_per_gib);
     archive("poll_interval_ms", self.poll_interval)("status_timeout_ms", self.status_timeout);
     archive("resume_tries", self.resume_tries)("resume_wait_ms", self.resume_wait);
-    archive("resume_timeout_ms", self.resume_timeout)("half_open_timeout_ms",
-                                                      self.half_open_timeout);
-    archive("on_lost", self.on_lost)("max_parallel", self.max_parallel);
-    archive("quarantine_ms", self.quarantine);
+    archive("resume_timeout_ms", self.resume_timeout);
+    archive("half_open_timeout_ms", self.half_open_timeout)("on_lost", self.on_lost);
+    archive("max_parallel", self.max_parallel)("quarantine_ms", self.quarantine);
     archive("cool_down_ms", self.cool_down)("max_cool_down_ms", self.max_cool_down);
   }
 };
@@ -133,14 +132,13 @@ struct PowerSettings {
   std::optional<Duration> max_sleep;       ///< then a host wakes itself; 0: never; none: auto
   std::optional<std::int64_t> max_cycles;  ///< sleeps of a host in 24 h; 0: no limit; none: auto
   static void fields(auto& archive, auto& self) {
-    archive("idle_before_sleep_ms", self.idle_before_sleep)("silent_after_ms",
-                                                            self.unreachable_after);
-    archive("suspend_timeout_ms", self.suspend_timeout)("wake_method_timeout_ms",
-                                                        self.wake_method_timeout);
+    archive("idle_before_sleep_ms", self.idle_before_sleep);
+    archive("silent_after_ms", self.unreachable_after)("suspend_timeout_ms", self.suspend_timeout);
+    archive("wake_method_timeout_ms", self.wake_method_timeout);
     archive("wake_timeout_ms", self.wake_timeout)("min_backoff_ms", self.min_backoff);
-    archive("max_backoff_ms", self.max_backoff);
-    archive("min_awake_ms", self.min_awake)("manual_grace_ms", self.manual_grace);
-    archive("wake_test", self.wake_test)("wake_test_max_age_ms", self.wake_test_max_age);
+    archive("max_backoff_ms", self.max_backoff)("min_awake_ms", self.min_awake);
+    archive("manual_grace_ms", self.manual_grace)("wake_test", self.wake_test);
+    archive("wake_test_max_age_ms", self.wake_test_max_age);
     archive("wake_test_sleep_ms", self.wake_test_sleep)("reserve", self.reserve);
     archive("reserve_window_ms", self.reserve_window)("rotate", self.rotate);
     archive("never_sleep", self.never_sleep)("failover_hosts", self.failover_hosts);
@@ -248,21 +246,19 @@ struct Settings {
     archive("pack_overload_average_pct", self.pack_overload_average_pct);
     archive("pack_performance", self.pack_performance);
     archive("overload_threshold_pct", self.overload_threshold_pct);
-    archive("min_relief_pct", self.min_relief_pct);
-    archive("max_outgoing", self.max_outgoing);
-    archive("vms_per_server_node", self.vms_per_server_node);
-    archive("hold_default_ms", self.hold_default)("hold_warehouse_ms", self.hold_warehouse);
+    archive("min_relief_pct", self.min_relief_pct)("max_outgoing", self.max_outgoing);
+    archive("vms_per_server_node", self.vms_per_server_node)("hold_default_ms", self.hold_default);
+    archive("hold_warehouse_ms", self.hold_warehouse);
     archive("return_threshold_pct", self.return_threshold_pct)("hold_manual_ms", self.hold_manual);
     archive("tickets", self.tickets)("admission_max_cpu_pct", self.admission_max_cpu_pct);
     archive("memory_reserve_kib", self.memory_reserve)("vm_overhead_kib", self.vm_overhead);
-    archive("memory_overcommit_pct", self.memory_overcommit_pct)("ticket_timeout_ms",
-                                                                 self.ticket_timeout);
-    archive("startup_timeout_ms", self.startup_timeout)("libvirt_uri", self.libvirt_uri);
-    archive("snapshot_every_ms", self.snapshot_every)("dry_run", self.dry_run);
-    archive("migration", self.migration)("power", self.power)("guard", self.guard);
-    archive("flapping", self.flapping)("alerts", self.alerts);
-    archive("hosts", self.hosts)("managed", self.managed);
-    archive("excluded", self.excluded)("rules", self.rules)("manager", self.manager);
+    archive("memory_overcommit_pct", self.memory_overcommit_pct);
+    archive("ticket_timeout_ms", self.ticket_timeout)("startup_timeout_ms", self.startup_timeout);
+    archive("libvirt_uri", self.libvirt_uri)("snapshot_every_ms", self.snapshot_every);
+    archive("dry_run", self.dry_run)("migration", self.migration)("power", self.power);
+    archive("guard", self.guard)("flapping", self.flapping)("alerts", self.alerts);
+    archive("hosts", self.hosts)("managed", self.managed)("excluded", self.excluded);
+    archive("rules", self.rules)("manager", self.manager);
   }
 };
 

@@ -89,8 +89,8 @@ class HostLoad {
   void expect(const VmId& vm, const Outlook& outlook);
 
   static void fields(auto& archive, auto& self) {
-    archive("boot", self.boot_)("revision", self.revision_)("t_ms", self.t_)("offset",
-                                                                             self.offset_);
+    archive("boot", self.boot_)("revision", self.revision_)("t_ms", self.t_);
+    archive("offset", self.offset_);
     Window::fields(archive, self.window_);
     archive("slots", self.slots_)("latest", self.latest_)("vms", self.vms_);
     archive("demand", self.demand_)("saturated", self.saturated_);

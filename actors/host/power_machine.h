@@ -127,17 +127,15 @@ class PowerMachine {
 
   static void fields(auto& archive, auto& self) {
     archive("state", self.state_)("since", self.since_)("until", self.until_);
-    archive("sampled", self.sampled_)("disconnected_at", self.disconnected_at_)("linked",
-                                                                                self.connected_);
-    archive("empty_since", self.empty_since_)("vms", self.vms_)("may_suspend", self.may_suspend_);
-    archive("failures", self.failures_)("waking", self.waking_)("suspend_notice_at",
-                                                                self.suspend_notice_at_);
-    archive("asked_power", self.asked_power_)("not_before", self.not_before_)("down", self.down_);
-    archive("unknown", self.unknown_)("test_sleep_ms", self.test_sleep_)("reserve", self.reserve_);
-    archive("sample_fault", self.sample_fault_)("manual_use", self.manual_use_)("refused",
-                                                                                self.refused_);
-    archive("wanted", self.wanted_)("last_power", self.last_power_)("power", self.power_);
-    archive("released_at", self.released_at_)("in_use", self.in_use_);
+    archive("sampled", self.sampled_)("disconnected_at", self.disconnected_at_);
+    archive("linked", self.connected_)("empty_since", self.empty_since_)("vms", self.vms_);
+    archive("may_suspend", self.may_suspend_)("failures", self.failures_)("waking", self.waking_);
+    archive("suspend_notice_at", self.suspend_notice_at_)("asked_power", self.asked_power_);
+    archive("not_before", self.not_before_)("down", self.down_)("unknown", self.unknown_);
+    archive("test_sleep_ms", self.test_sleep_)("reserve", self.reserve_);
+    archive("sample_fault", self.sample_fault_)("manual_use", self.manual_use_);
+    archive("refused", self.refused_)("wanted", self.wanted_)("last_power", self.last_power_);
+    archive("power", self.power_)("released_at", self.released_at_)("in_use", self.in_use_);
   }
 
  private:

@@ -129,13 +129,12 @@ class HostRecord {
   void shift(Duration by);
   static void fields(auto& archive, auto& self) {
     archive("woke_at", self.woke_at_)("tried", self.tried_)("woke", self.woke_);
-    archive("sleeps", self.sleeps_)("last", self.last_)("took", self.took_)("methods",
-                                                                            self.methods_);
-    archive("maintenance", self.maintenance_)("maintenance_until", self.maintenance_until_);
-    archive("used_until", self.used_until_)("machine", self.machine_)("boot", self.boot_);
-    archive("last_power", self.last_power_)("duties", self.duties_);
-    archive("sleep_mode", self.mode_)("sleep_took", self.sleep_took_)("slept_at", self.slept_at_);
-    archive("alarm_works", self.alarm_works_);
+    archive("sleeps", self.sleeps_)("last", self.last_)("took", self.took_);
+    archive("methods", self.methods_)("maintenance", self.maintenance_);
+    archive("maintenance_until", self.maintenance_until_)("used_until", self.used_until_);
+    archive("machine", self.machine_)("boot", self.boot_)("last_power", self.last_power_);
+    archive("duties", self.duties_)("sleep_mode", self.mode_)("sleep_took", self.sleep_took_);
+    archive("slept_at", self.slept_at_)("alarm_works", self.alarm_works_);
     archive("probe_vms", self.probe_vms_)("dead", self.dead_);
   }
 

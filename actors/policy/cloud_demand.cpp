@@ -14,8 +14,7 @@ namespace {
 
 constexpr std::chrono::days kCreationsKept{30};
 constexpr std::size_t kMaxCreations = 10'000;
-constexpr std::chrono::minutes kBurstWindow{
-    5};  // the boot of a rack server, until the cloud uses it
+constexpr std::chrono::minutes kBurstWindow{5};        // a boot, until the cloud uses the host
 constexpr std::chrono::minutes kUsersRetryWithin{30};  // after their VM has found no host
 constexpr std::int64_t kMaxSpares = 3;                 // for the usual anti-affinity group
 

@@ -191,9 +191,8 @@ struct Vm {
     archive("actor", self.actor)("name", self.name)("vcpus", self.vcpus);
     archive("max_memory_kib", self.max_memory)("unmovable", self.unmovable)("listed", self.listed);
     archive("attachments", self.attachments)("last_error", self.last_error);
-    archive("manual_action", self.manual_action)("requirements", self.requirements)("unnamed",
-                                                                                    self.unnamed);
-    archive("to_copy_kib", self.to_copy)("alternative", self.alternative);
+    archive("manual_action", self.manual_action)("requirements", self.requirements);
+    archive("unnamed", self.unnamed)("to_copy_kib", self.to_copy)("alternative", self.alternative);
   }
 };
 

@@ -70,9 +70,9 @@ struct InventoryVm {
   std::optional<std::string> unmovable;  ///< why it can't be moved; none: it can
   Attachments attachments{};
   static void fields(auto& archive, auto& self) {
-    archive("vm", self.vm)("name", self.name)("vcpus", self.vcpus)("max_memory_kib",
-                                                                   self.max_memory);
-    archive("unmovable", self.unmovable)("attachments", self.attachments);
+    archive("vm", self.vm)("name", self.name)("vcpus", self.vcpus);
+    archive("max_memory_kib", self.max_memory)("unmovable", self.unmovable);
+    archive("attachments", self.attachments);
   }
   friend bool operator==(const InventoryVm&, const InventoryVm&) = default;
 };
@@ -163,9 +163,9 @@ struct Reply {
   std::optional<VmId> vm{};            ///< the VM that the command named, if any
   std::optional<ProbeResult> probe{};  ///< in `accepted`: the answer to a probe
   static void fields(auto& archive, auto& self) {
-    archive("host", self.host)("command", self.command)("reply", self.kind)("refusal",
-                                                                            self.refusal);
-    archive("detail", self.detail)("slept_ms", self.slept)("vm", self.vm)("probe", self.probe);
+    archive("host", self.host)("command", self.command)("reply", self.kind);
+    archive("refusal", self.refusal)("detail", self.detail)("slept_ms", self.slept)("vm", self.vm);
+    archive("probe", self.probe);
   }
 };
 
@@ -317,10 +317,9 @@ struct DomainStatus {
   std::int32_t vcpus = 0;
   Kib max_memory{};
   static void fields(auto& archive, auto& self) {
-    archive("vm", self.vm)("domain_id", self.domain_id)("state", self.state)("shutoff",
-                                                                             self.shutoff);
-    archive("has_memory", self.has_memory)("job", self.job)("name", self.name)("vcpus", self.vcpus)(
-        "max_memory_kib", self.max_memory);
+    archive("vm", self.vm)("domain_id", self.domain_id)("state", self.state);
+    archive("shutoff", self.shutoff)("has_memory", self.has_memory)("job", self.job);
+    archive("name", self.name)("vcpus", self.vcpus)("max_memory_kib", self.max_memory);
   }
 };
 

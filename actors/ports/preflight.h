@@ -165,8 +165,8 @@ struct Inspection {
   std::vector<GuestCpu> cpus;       ///< CPU models of these VMs, each once
   std::vector<CpuVerdict> fits;     ///< one for each requested CPU
   static void fields(auto& archive, auto& self) {
-    archive("capabilities", self.capabilities)("vms", self.vms)("cpus", self.cpus)("fits",
-                                                                                   self.fits);
+    archive("capabilities", self.capabilities)("vms", self.vms)("cpus", self.cpus);
+    archive("fits", self.fits);
   }
 };
 

@@ -121,8 +121,8 @@ struct Attachments {
   bool console_open = false;               ///< a VNC or SPICE client is connected
   friend bool operator==(const Attachments&, const Attachments&) = default;
   static void fields(auto& archive, auto& self) {
-    archive("backends", self.backends)("blockers", self.blockers)("console_open",
-                                                                  self.console_open);
+    archive("backends", self.backends)("blockers", self.blockers);
+    archive("console_open", self.console_open);
   }
 };
 

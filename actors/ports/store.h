@@ -56,9 +56,8 @@ struct SavedMigration {
   static void fields(auto& archive, auto& self) {
     archive("vm", self.vm)("name", self.name)("vcpus", self.vcpus);
     archive("max_memory_kib", self.max_memory)("source", self.source)("target", self.target);
-    archive("stage", self.stage)("target_boot", self.target_boot)("source_run",
-                                                                  self.source_domain_id);
-    archive("ran_on", self.ran_on);
+    archive("stage", self.stage)("target_boot", self.target_boot);
+    archive("source_run", self.source_domain_id)("ran_on", self.ran_on);
   }
 };
 

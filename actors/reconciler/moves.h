@@ -40,9 +40,8 @@ class Moves {
   static void fields(auto& archive, auto& self) {
     MoveBudget::fields(archive, self.budget_);
     archive("planned", self.planned_)("reserve", self.reserve_)("reserved", self.reserved_);
-    archive("reserve_at", self.reserve_at_);
-    archive("check_rules_at", self.check_rules_at_)("unused_rules", self.unused_rules_)(
-        "bad_proposal", self.bad_proposal_);
+    archive("reserve_at", self.reserve_at_)("check_rules_at", self.check_rules_at_);
+    archive("unused_rules", self.unused_rules_)("bad_proposal", self.bad_proposal_);
   }
 
  private:

@@ -47,10 +47,10 @@ class PoolGuard {
   void end_pause();
 
   static void fields(auto& archive, auto& self) {
-    archive("not_leading", self.why_not_leading_)("synced", self.synced_)("led_since",
-                                                                          self.led_since_);
-    archive("held", self.held_)("paused", self.paused_)("paused_until", self.paused_until_);
-    archive("unmet", self.unmet_)("outside_hold", self.outside_hold_);
+    archive("not_leading", self.why_not_leading_)("synced", self.synced_);
+    archive("led_since", self.led_since_)("held", self.held_)("paused", self.paused_);
+    archive("paused_until", self.paused_until_)("unmet", self.unmet_);
+    archive("outside_hold", self.outside_hold_);
   }
 
  private:
