@@ -31,19 +31,22 @@ bool has_room_for(const Pool& pool, const Host& host, const Start& start) {
          host.load.memory() + promised + start.memory() <= host.actor.info()->memory;
 }
 
+StartFacts::Host readiness(const Host& host) {
+  using enum StartFacts::Host;
+  const HostState state = host.actor.state();
+  if (host.actor.in_maintenance()) return is_starting(host) ? busy : in_maintenance;
+  if (state == HostState::asleep || state == HostState::waking || state == HostState::suspending)
+    return wakes;
+  if (is_starting(host)) return busy;
+  return state == HostState::awake && host.actor.connected() ? ready : silent;
+}
+
 StartFacts start_facts(const Pool& pool, const Host& host, const VmId& vm) {
   const Start& start = host.starts.at(vm);
-  const HostState state = host.actor.state();
-  const bool wakes =
-      state == HostState::asleep || state == HostState::waking || state == HostState::suspending;
-  StartFacts out{.host_wakes = wakes && !host.actor.in_maintenance(),
-                 .host_is_busy = is_starting(host),
+  StartFacts out{.host = readiness(host),
                  .runs = host.use.residents.contains(vm),
                  .may_run = host.watched().contains(vm)};
-  if (out.host_wakes || out.host_is_busy) return out;
-  if (state != HostState::awake || !host.actor.connected())
-    out.why_unusable = "the host does not answer";
-  if (host.actor.in_maintenance()) out.why_unusable = "the host is in maintenance";
+  if (out.host != StartFacts::Host::ready) return out;
   if (const auto other = may_run_on(pool, vm, start.kind()))
     out.may_run_on =
         StartFacts::OtherHost{*other, pool.connected(*other),

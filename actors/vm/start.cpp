@@ -33,11 +33,11 @@ StartStep Start::take(Instant /*now*/, const SizeRead& size) {
 
 // libvirt gets one start at a time, because a busy host needs seconds for each.
 StartStep Start::take(Instant now, const StartFacts& facts) {
-  if (facts.host_wakes) return wait({ReasonCode::awaits_host});
+  if (facts.host == StartFacts::Host::wakes) return wait({ReasonCode::awaits_host});
   if (phase_ > StartPhase::starting) return wait_for_vm(now, facts);
   if (phase_ >= StartPhase::backoff && now < until_) return {.deadline = until_};
   if (phase_ == StartPhase::starting) return wait({ReasonCode::start_slow});
-  if (!facts.host_is_busy) return prepare(now, facts);
+  if (facts.host != StartFacts::Host::busy) return prepare(now, facts);
   if (phase_ == StartPhase::checked) phase_ = StartPhase::wanted;  // too old by then
   return wait({ReasonCode::start_queued});
 }
@@ -55,7 +55,10 @@ StartStep Start::take(Instant now, const StartAnswered& answer) {
 // Somebody else may have started the VM since the operator asked, or removed its saved memory. A
 // host that has woken meanwhile may show another definition. So we check again before the start.
 StartStep Start::prepare(Instant now, const StartFacts& facts) {
-  if (!facts.why_unusable.empty()) return {StartAction::refused, facts.why_unusable};
+  if (facts.host == StartFacts::Host::silent)
+    return {StartAction::refused, "the host does not answer"};
+  if (facts.host == StartFacts::Host::in_maintenance)
+    return {StartAction::refused, "the host is in maintenance"};
   if (phase_ == StartPhase::backoff) phase_ = StartPhase::wanted;
   const bool is_checked = phase_ == StartPhase::checked;
   if (const auto& other = facts.may_run_on) {

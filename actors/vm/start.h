@@ -41,11 +41,17 @@ struct StartFacts {
     std::string why_not;  ///< why that forbids the start; empty: the host will soon answer
   };
 
-  bool host_wakes = false;    ///< it sleeps, falls asleep or wakes, and is not in maintenance
-  bool host_is_busy = false;  ///< libvirt is starting a VM there
+  enum class Host {
+    ready,
+    wakes,  ///< it sleeps, falls asleep or wakes
+    busy,   ///< libvirt is starting a VM there
+    silent,
+    in_maintenance
+  };
+
+  Host host = Host::ready;
   bool runs = false, may_run = false;  ///< the VM, on this host
-  // The rest is needed only if neither `host_wakes` nor `host_is_busy`.
-  std::string why_unusable{};  ///< about the host; empty: it is ready
+  // The rest is needed only if the host is ready.
   std::optional<OtherHost> may_run_on{};
   std::string why_not_boot{};  ///< about old definitions and saved memory
   bool has_room = false, fits_alone = false;
