@@ -52,7 +52,7 @@ class SimHypervisor final : public actors::ports::Hypervisor, private WorldListe
   void resume_postcopy(const actors::ports::MigrateCall& call,
                        actors::ports::Done<reactor::Unit> done) override;
   void act(const actors::ports::ActCall& call, actors::ports::Done<reactor::Unit> done) override;
-  void start(const HostId& host, const std::string& xml, actors::ports::Definition definition,
+  void start(const HostId& host, const std::string& xml, actors::ports::Definition how,
              actors::ports::Done<reactor::Unit> done) override;
 
  private:

@@ -121,7 +121,7 @@ std::string Leader::answer(const std::string& request, bool may_act) {
 // Redis confirms writes in their order, so an empty one confirms all before it. A controller that
 // does not lead has refused every command that it would have to save.
 void Leader::confirm(std::string answer, std::function<void(const std::string&)> send) {
-  constexpr const char* kUnconfirmed =
+  static constexpr const char* kUnconfirmed =
       "Redis has not confirmed this command, so it may be forgotten; check with nemuri status";
   if (!requests_.take_changed() || !controller_.reconciler().leads())
     return loop_.post([=] { send(answer); });
