@@ -70,7 +70,12 @@ void SimAgent::send_sample() {
                     .vms = std::move(vms)};
   for (const VmSample& vm : sample.vms)
     sample.use.memory = sample.use.memory + vm.use.memory;
-  if (seq_ % actors::ports::kInfoEvery == 0) put_info();
+  // The real agent notices as often that a VM of its autostart list was undefined.
+  const auto is_gone = [this](std::size_t vm) {
+    return !shared_.world.hosts()[host_].defined.contains(vm);
+  };
+  if (seq_ % actors::ports::kInfoEvery == 0)
+    std::erase_if(autostart_, is_gone) == 0 ? put_info() : send_info(false);
   hand_over(std::move(sample));
 }
 
