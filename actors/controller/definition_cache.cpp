@@ -9,6 +9,15 @@ namespace {
 constexpr reactor::Duration kScanEvery{1'000}, kReadEvery{60'000};
 constexpr std::chrono::hours kDeletedStays{7 * 24};  // a recovery may have failed half way
 
+// Each new definition is a file that the loop waits for. Thousands at once would cost it the lease.
+constexpr std::size_t kReadsInTick = 4;
+
+// In a large pool, repeated reads take half of that rate, so that new VMs get their turn.
+reactor::Duration read_interval(const Pool& pool) {
+  constexpr reactor::Duration kForEachVm{50};
+  return std::max(kReadEvery, kForEachVm * std::ssize(pool.inventory.all()));
+}
+
 bool is_out_of_reach(const KeptDefinition* kept, const Pool& pool) {
   if (!kept || !pool.hosts.contains(kept->host)) return false;
   const HostActor& host = pool.hosts.at(kept->host).actor;
@@ -44,10 +53,16 @@ void DefinitionCache::tick(reactor::Instant now, reactor::Duration wall, const P
     find_due(now, pool);
     forget_deleted(wall, pool);
   }
-  for (auto& [host, vms] : due_) {
+  auto next = due_.upper_bound(last_asked_);
+  for (std::size_t step = 0, begun = 0; step < due_.size() && begun < kReadsInTick; ++step) {
+    if (next == due_.end()) next = due_.begin();
+    auto& [host, vms] = *next++;
     if (vms.empty() || !asked_.insert(host).second) continue;
+    ++begun;
+    last_asked_ = host;
     const Wanted wanted = vms.extract(vms.begin()).mapped();
-    reads_[wanted.vm] = {host, pool.inventory.at(wanted.vm).on(host).domain_id, now + kReadEvery};
+    reads_[wanted.vm] = {host, pool.inventory.at(wanted.vm).on(host).domain_id,
+                         now + read_interval(pool)};
     read(pool, host, wanted);
   }
 }

@@ -1,5 +1,6 @@
 // Keeps the definitions of all VMs up to date. It reads a definition when its VM has started,
-// stopped or moved, and again each minute. It asks each host for one definition at a time.
+// stopped or moved, and again each minute; less often above 1 200 VMs. It asks each host for one
+// definition at a time.
 #pragma once
 #include "actors/policy/repair_plans.h"
 #include "actors/ports/hypervisor.h"
@@ -48,6 +49,7 @@ class DefinitionCache {
   std::map<VmId, Read> reads_;
   std::map<HostId, std::map<VmId, Wanted>> due_;
   std::set<HostId> asked_;
+  HostId last_asked_;  ///< the hosts take turns
   reactor::Instant next_scan_{};
 };
 

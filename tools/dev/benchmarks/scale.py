@@ -91,4 +91,7 @@ def run(nemuri, hosts):
 
 if __name__ == "__main__":
     for count in sys.argv[2:] or ["2000"]:
-        print("scale:", json.dumps(run(sys.argv[1], int(count))), flush=True)
+        figures = run(sys.argv[1], int(count))
+        print("scale:", json.dumps(figures), flush=True)
+        if "failed" in figures:
+            sys.exit(1)
