@@ -47,6 +47,8 @@ Result<api::Progress> Requests::serve(const Command& request) {
     return reactor::Error{*Command::kIfNotLeading, "nemuri cannot act now: " + *why};
   auto decision = decide(request);
   if (!decision.ok()) return decision.error();
+  // A repeated command may have no input, although Redis has not confirmed the first one.
+  changed_ = !std::same_as<Command, api::Place> && !std::same_as<Command, api::Recover>;
   return begin(std::move(decision).value(), request.wait);
 }
 
@@ -78,7 +80,6 @@ std::string Requests::answer(const std::string& text, bool may_act) {
 
 api::Progress Requests::begin(actors::commands::Accepted command, bool wait) {
   if (wait && command.watch) command.answer.operation = operations_.add(context(), command);
-  changed_ = !command.inputs.empty();
   controller_.commands(std::move(command.inputs));
   return std::move(command.answer);
 }

@@ -21,7 +21,7 @@ class Requests {
   std::string answer(const std::string& text, bool may_act);
   /// Call this with each line of the tail.
   void note(const api::TailLine& line) { operations_.note(line); }
-  /// True if the last request has given the controller an input. Resets this.
+  /// True if the last request was a command that must be saved. Resets this.
   bool take_changed() { return std::exchange(changed_, false); }
 
  private:
