@@ -108,7 +108,7 @@ TEST_CASE("admission: queue full: refused with the limit") {
   CHECK(change.reason.values == std::vector<std::int64_t>{2, 2});
 }
 
-TEST_CASE("admission: no window: refused, blind means still") {
+TEST_CASE("admission: no window: refused") {
   Counter counter;
   counter.on(Measured{.vms = 1, .awake = true, .usable = true});
   CHECK(only(counter.on(Asked{kA, kSmall}), kA).reason.code == ReasonCode::no_window);

@@ -149,7 +149,7 @@ TEST_CASE("alerts: a VM that is stopped: nobody is told") {
   CHECK(people.hear({vm("running", "gone", ReasonCode::stopped)}).empty());
 }
 
-TEST_CASE("alerts: the pool is blind or held: told if it lasts, once for both") {
+TEST_CASE("alerts: the pool is not leading or held: told if it lasts, once for both") {
   People people;
   CHECK(people.hear({pool("not_leading", "not_leading")}).empty());
   CHECK(people.after(9s, {pool("not_leading", "leading", ReasonCode::leading_pool)}).empty());
@@ -164,7 +164,7 @@ TEST_CASE("alerts: the pool is blind or held: told if it lasts, once for both") 
   CHECK(people.hear({pool("running", "running", ReasonCode::settings_read)}).empty());
 }
 
-TEST_CASE("alerts: held, blind, held again: why it is held, not that it leads") {
+TEST_CASE("alerts: held, not leading, held again: why it is held, not that it leads") {
   People people;
   people.hear({pool("leading", "held", ReasonCode::hosts_unreachable)});
   people.after(10s, {pool("held", "not_leading")});

@@ -86,7 +86,7 @@ TEST_CASE("host: awake: empty: told to sleep, with its deadline") {
   CHECK(out.effects == std::vector<HostEffect>{TellAgent{CommandKind::suspend}});
 }
 
-TEST_CASE("host: awake: needed, blind or not allowed to sleep: it is not told to") {
+TEST_CASE("host: awake: needed, not leading or not allowed to sleep: it is not told to") {
   HostFixture life = awake_host();
   CHECK(life.on(kOne).effects.empty());
   CHECK(life.on(Needed{0, false}).effects.empty());

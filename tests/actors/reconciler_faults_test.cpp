@@ -119,7 +119,7 @@ TEST_CASE("reconciler: a return refused: its ticket is back, the next one goes")
   CHECK(world.run_until([&] { return world.parked("a"); }));
 }
 
-TEST_CASE("reconciler: blind: no new moves, no suspends; a migration goes on to its end") {
+TEST_CASE("reconciler: not leading: no new moves, no suspends; a migration goes on to its end") {
   World world = quiet_world(2, 1, 20s);
   world.load("a", 900);
   REQUIRE(world.run_until([&] { return world.migrating("a"); }));
@@ -135,7 +135,8 @@ TEST_CASE("reconciler: blind: no new moves, no suspends; a migration goes on to 
   world.check_replays();
 }
 
-TEST_CASE("reconciler: blind while a host is awake and empty for long: it is not told to sleep") {
+TEST_CASE(
+    "reconciler: not leading while a host is awake and empty for long: it is not told to sleep") {
   Settings settings = pool_of(1, 1);
   settings.power.idle_before_sleep = 30s;
   World world{settings};
@@ -146,7 +147,8 @@ TEST_CASE("reconciler: blind while a host is awake and empty for long: it is not
   CHECK(world.state("s1") == HostState::awake);
 }
 
-TEST_CASE("reconciler: blind while a distribution waits for its host: the wake goes on, no move") {
+TEST_CASE(
+    "reconciler: not leading while a distribution waits for its host: the wake goes on, no move") {
   World world = quiet_world();
   world.load("a", 900);
   REQUIRE(world.run_until([&] { return world.state("s1") == HostState::waking; }));

@@ -88,7 +88,7 @@ TEST_CASE("reconciler: held: a host that a VM waits for is woken, the move waits
   CHECK(world.migrations().empty());
 }
 
-TEST_CASE("reconciler: held, blind, and back: why it is held is said again") {
+TEST_CASE("reconciler: held, not leading, and back: why it is held is said again") {
   World world = busy_world();
   silence(world, {"wh2", "s1", "s2"});
   REQUIRE(world.run_until([&] { return held(world); }, 10s));

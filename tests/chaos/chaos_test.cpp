@@ -150,8 +150,8 @@ TEST_CASE("chaos: the same seed: the same journal, to the byte; another one: ano
 TEST_CASE("chaos: a seed runs the same with and without a journal") {
   for (const std::int64_t number : {1, 2, 3, 4, 5, 381'614'838}) {
     INFO(chaos_command({number, kRate}));
-    const auto energy = [&](const RunOptions& wishes) {
-      return run(chaos_scenario({number, kRate}), RunKind::postcopy, wishes).summary.energy.mj;
+    const auto energy = [&](const RunOptions& options) {
+      return run(chaos_scenario({number, kRate}), RunKind::postcopy, options).summary.energy.mj;
     };
     CHECK(energy({}) == energy({.on_entry = [](const auto&, const auto&) {}}));
   }

@@ -13,7 +13,7 @@ from lab import ADDRESS, REDIS, REDIS_PORT, WINDOW_S, content_of, fault, until
 from pool import PoolTest, Redis
 
 BLIND_WITHIN = 3.5  # s: 3, and what a busy machine adds
-BLIND_TIME = 6      # s: longer than the window, so that the overload would have been answered
+OUTAGE_TIME = 6      # s: longer than the window, so that the overload would have been answered
 
 MALFORMED = re.compile(r'"malformed":(\d+)')
 
@@ -35,10 +35,10 @@ def epoch_of(leading):
 class RedisTest(PoolTest):
     guests = ["vm0", "vm1"]
 
-    def assert_blind(self, mark, since, by):
+    def assert_not_leading(self, mark, since, by):
         line = self.wait(10, actor="pool", to="not_leading", after=mark)
         took = line.read_at - since
-        self.report(f"{by}: blind after {took:.1f} s")
+        self.report(f"{by}: not leading after {took:.1f} s")
         self.assertLess(took, BLIND_WITHIN)
         return line
 
@@ -66,27 +66,27 @@ class OwnRedis(RedisTest):
     def killed(self):
         mark, since = self.tail.mark(), time.monotonic()
         with fault(self.lab, "redis-killed"):
-            blind = self.assert_blind(mark, since, "killed")
-        self.wait(actor="pool", to="leading", after=blind)
+            outage = self.assert_not_leading(mark, since, "killed")
+        self.wait(actor="pool", to="leading", after=outage)
 
     # Agents can't write either.
     def takes_no_writes(self, kind):
         mark = self.tail.mark()
         with fault(self.lab, kind):
-            blind = self.wait(actor="pool", to="not_leading", after=mark)
+            outage = self.wait(actor="pool", to="not_leading", after=mark)
             silent = self.wait(actor="host", name="h1", to="unreachable", after=mark)
-        self.report(f"{kind}: {blind['text']}")
-        self.wait(actor="pool", to="leading", after=blind)
+        self.report(f"{kind}: {outage['text']}")
+        self.wait(actor="pool", to="leading", after=outage)
         self.wait(actor="host", name="h1", to="awake", after=silent)
         self.assertEqual(self.tail.find(after=mark, actor="vm"), [])
 
     def stopped_under_load(self):
         mark, since = self.tail.mark(), time.monotonic()
         with fault(self.lab, "redis-stopped"):
-            blind = self.assert_blind(mark, since, "stopped")
+            outage = self.assert_not_leading(mark, since, "stopped")
             self.overload()
-            self.assert_still(blind, BLIND_TIME)
-        self.relieved(self.wait(actor="pool", to="leading", after=blind))
+            self.assert_still(outage, OUTAGE_TIME)
+        self.relieved(self.wait(actor="pool", to="leading", after=outage))
 
     # Its own clock and that of its Redis: entry ids, the lease, ages of orders.
     def test_clock_steps(self):
@@ -176,7 +176,7 @@ class OwnRedis(RedisTest):
         before = self.tail.find(actor="pool", to="leading")[-1]
         mark, since = self.tail.mark(), time.monotonic()
         self.lab("fault", "redis-emptied", "--for", "0")
-        leading = self.wait(actor="pool", to="leading", after=self.assert_blind(mark, since, "emptied"))
+        leading = self.wait(actor="pool", to="leading", after=self.assert_not_leading(mark, since, "emptied"))
         self.assertGreater(epoch_of(leading), epoch_of(before))
         self.overload()
         self.relieved(leading)
@@ -267,11 +267,11 @@ class OtherRedis(RedisTest):
         self.second_waits()
         mark, since = self.tail.mark(), time.monotonic()
         self.kill_server()
-        blind = self.assert_blind(mark, since, "SIGKILL")
+        outage = self.assert_not_leading(mark, since, "SIGKILL")
         self.overload()
-        self.assert_still(blind, BLIND_TIME)
+        self.assert_still(outage, OUTAGE_TIME)
         self.start_server()
-        self.relieved(self.wait(actor="pool", to="leading", after=blind))
+        self.relieved(self.wait(actor="pool", to="leading", after=outage))
         self.each_outage_is_one_line()
         self.replay()
 

@@ -24,7 +24,8 @@ TEST_CASE(
   CHECK(second.epochs == std::vector<std::int64_t>{2});
 }
 
-TEST_CASE("lease: the same controller restarted: takes over at once, the old process is blind") {
+TEST_CASE(
+    "lease: the same controller restarted: takes over at once, the old process is not leading") {
   StoreBench bench;
   Reconciler before, after;
   RedisStore old{bench.loop, bench.settings("mgmt1:aa 100"), before};
@@ -59,7 +60,7 @@ TEST_CASE("lease: a host's epoch is a long text: it is not read") {
   CHECK(bench.reconciler.epochs == std::vector<std::int64_t>{1});
 }
 
-TEST_CASE("lease: taken away: blind, naming who has it") {
+TEST_CASE("lease: taken away: not leading, naming who has it") {
   StoreBench bench;
   bench.lead();
   REQUIRE(bench.ask({"SET", kKeys.lease(), "thief 9"}).ok());

@@ -151,7 +151,7 @@ TEST_CASE("store: a new entry with an old id is read, so a host cannot hide it")
   CHECK(bench.has_samples(2));
 }
 
-TEST_CASE("store: Redis absent at start, killed, back: blind with the reason, then goes on") {
+TEST_CASE("store: Redis absent at start, killed, back: not leading with the reason, then goes on") {
   StoreBench bench{{"--appendonly", "yes", "--appendfsync", "always"}};
   bench.server.kill();
   bench.start();
@@ -322,7 +322,7 @@ TEST_CASE("store: a long hash is not read again at once, also if it is malformed
   CHECK(error_of(kOther) == Errc::malformed);
 }
 
-TEST_CASE("store: Redis becomes a replica: blind with its words") {
+TEST_CASE("store: Redis becomes a replica: not leading with its words") {
   StoreBench bench;
   bench.lead();
   REQUIRE(bench.ask({"REPLICAOF", "127.0.0.1", "1"}).ok());

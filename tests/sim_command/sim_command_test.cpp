@@ -343,7 +343,7 @@ TEST_CASE("sim: --force removes the earlier runs, but no other files") {
   CHECK_FALSE(workspace.has("result/runs/2-postcopy"));
 }
 
-TEST_CASE("sim: wrong wishes: said with what would be right, and nothing is run or written") {
+TEST_CASE("sim: wrong options: said with what would be right, and nothing is run or written") {
   const Workspace workspace;
   workspace.write("small.yaml", kSmall);
   workspace.write("bad.yaml", "length: 10s\nlenght: 20s\n");

@@ -182,9 +182,9 @@ class Live(WithSimulation):
             with open(self.state + "/redis/redis.pid") as pid:
                 os.kill(int(pid.read()), signal.SIGKILL)
             since = time.monotonic()
-            blind = tail.wait(LIMIT, after=leads, actor="pool", to="not_leading")
+            outage = tail.wait(LIMIT, after=leads, actor="pool", to="not_leading")
             took.append(time.monotonic() - since)
-            leads = tail.wait(LIMIT, after=blind, actor="pool", to="leading")
+            leads = tail.wait(LIMIT, after=outage, actor="pool", to="leading")
         print(f"{KILLS} kills, noticed after {max(took) * 1000:.0f} ms at most", flush=True)
         self.assertLessEqual(max(took), NOTICED_WITHIN)
         self.end()

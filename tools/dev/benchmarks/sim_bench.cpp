@@ -33,11 +33,11 @@ double peak_mib() {
 }
 
 void measure(benchmark::State& state, const Scenario& scenario,
-             const experiments::RunOptions& wishes = {}) {
+             const experiments::RunOptions& options = {}) {
   reset_peak_memory();
   experiments::Outcome outcome;
   for ([[maybe_unused]] auto _ : state)
-    outcome = experiments::run(scenario, drivers::sim::RunKind::postcopy, wishes);
+    outcome = experiments::run(scenario, drivers::sim::RunKind::postcopy, options);
   if (!outcome.broken.empty()) return state.SkipWithError(outcome.broken.front().c_str());
   state.SetItemsProcessed(state.iterations() * std::ssize(scenario.vms) * (scenario.length / 1s));
   state.counters["peak_MiB"] = peak_mib();
