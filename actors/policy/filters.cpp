@@ -82,9 +82,10 @@ ReadyRank ready_rank(const Host& host) {
   if (actor.state() == HostState::awake) return {};
   const auto* step = std::ranges::upper_bound(kStepsS, actor.ready_in().count() / 1'000);
   const auto time = static_cast<std::uint8_t>(step - kStepsS.begin());
-  if (actor.state() == HostState::waking) return {false, time, ReadyRank::waking};
-  return {!actor.record().is_reliable(), time,
-          actor.state() == HostState::asleep ? ReadyRank::asleep : ReadyRank::suspending};
+  if (actor.state() == HostState::waking) return {false, time, ReadyRank::State::waking};
+  return {
+      !actor.record().is_reliable(), time,
+      actor.state() == HostState::asleep ? ReadyRank::State::asleep : ReadyRank::State::suspending};
 }
 
 std::optional<Reason> why_not(const Placement& placement) {

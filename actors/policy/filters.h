@@ -11,10 +11,10 @@ bool takes_vms(const Host& host);
 
 /// Orders such hosts by how soon they are ready. An awake host has the lowest rank.
 struct ReadyRank {
-  enum State : std::uint8_t { awake, waking, asleep, suspending };
+  enum class State : std::uint8_t { awake, waking, asleep, suspending };
   bool unreliable = false;  ///< it sleeps, and its wakes often fail
   std::uint8_t time = 0;    ///< in coarse steps, so that small differences do not matter
-  State state = awake;
+  State state = State::awake;
   friend auto operator<=>(const ReadyRank&, const ReadyRank&) = default;
 };
 ReadyRank ready_rank(const Host& host);
