@@ -130,7 +130,7 @@ TEST_CASE("agent: suspend: the command fails: up again, unable") {
 TEST_CASE("agent: suspend: by sys: mem is written, and a host that stayed up says so") {
   Bench bench;
   bench.settings.suspend_command.clear();
-  bench.settings.suspend = agent::SuspendBy::sys;
+  bench.settings.bus = "unix:path=/nonexistent";  // never the logind of this machine
   bench.settings.sys = bench.folder.path;
   std::filesystem::create_directories(bench.folder.file("power"));
   std::ofstream{bench.folder.file("power/state")} << "mem\n";

@@ -17,7 +17,7 @@ struct Bench {
 
   Bench() {
     settings.sys = kernel.sys();
-    settings.suspend = SuspendBy::sys;
+    settings.bus = "unix:path=/nonexistent";  // never the logind of this machine
   }
   Sleeper& it() {
     if (!sleeper) sleeper.emplace(running.loop, settings, kernel.clocks());
@@ -118,7 +118,6 @@ TEST_CASE("sleep: a kernel that does not count: the clocks alone tell") {
 
 TEST_CASE("sleep: by a command: nothing is proved here, and the time is the command's") {
   Bench bench;
-  bench.settings.suspend = SuspendBy::automatic;
   bench.settings.suspend_command = {"/bin/true"};
   CHECK(bench.check().empty());
   const auto outcome = bench.sleep();
@@ -129,7 +128,6 @@ TEST_CASE("sleep: by a command: nothing is proved here, and the time is the comm
 
 TEST_CASE("sleep: by a command that fails: its name and exit status") {
   Bench bench;
-  bench.settings.suspend = SuspendBy::command;
   bench.settings.suspend_command = {"/bin/false"};
   CHECK(bench.sleep().failure == "suspend command /bin/false: exit status 1");
 }

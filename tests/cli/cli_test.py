@@ -108,14 +108,6 @@ class Usage(unittest.TestCase):
                       ["maintenance", "h1", "--for", "1h", "--until", "18:00"], ["maintenance", "h1", "--end", "--for", "1h"]):
             self.assertEqual(nemuri(*words).returncode, 2, words)
 
-    def test_an_agent_with_two_ways_of_suspending_or_none_is_2(self):
-        agent = ["agent", "--host", "h1", "--redis", "unix:/nonexistent"]
-        for words in (["--suspend", "command"], ["--suspend", "nap"],
-                      ["--suspend", "sys", "--suspend-command", "/bin/true"]):
-            done = nemuri(*agent, *words)
-            self.assertEqual(done.returncode, 2, words)
-            self.assertIn("--suspend", done.stderr)
-
     def test_a_fault_in_the_file_of_an_agent_names_the_file(self):
         with tempfile.NamedTemporaryFile("w", suffix=".ini") as file:
             for text, fault in (("redis=unix:/nonexistent\n", "--host"), ("host=h1\nredsi=x\n", "redsi")):

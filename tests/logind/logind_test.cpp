@@ -182,7 +182,6 @@ struct Bench {
 
   Bench() {
     settings.sys = kernel.sys();
-    settings.suspend = SuspendBy::logind;
     settings.bus = bus.address();
     settings.state_dir = state.path;
     settings.poweroff_command = {"/bin/false"};
@@ -334,12 +333,10 @@ TEST_CASE("logind: mem_sleep is not deep: refused, as logind would write mem jus
   CHECK(without(bench.check(), "no deep") == "");
 }
 
-TEST_CASE("logind: none on the bus, or no bus: a failure; auto goes by sys then") {
+TEST_CASE("logind: none on the bus, or no bus: the host suspends by /sys") {
   Bench bench;
-  CHECK(without(bench.check(), "ServiceUnknown") == "");
+  CHECK(bench.check().empty());
   bench.bus.end_bus();
-  CHECK(without(bench.check(), "no system bus") == "");
-  bench.settings.suspend = SuspendBy::automatic;
   bench.sleeper.reset();
   CHECK(bench.check().empty());
   bench.begin_sleep();
@@ -348,9 +345,8 @@ TEST_CASE("logind: none on the bus, or no bus: a failure; auto goes by sys then"
   CHECK(bench.kernel.read("power/state") == "mem");
 }
 
-TEST_CASE("logind: auto: where it runs, sleep goes by it, and by its refusals") {
+TEST_CASE("logind: where it runs, sleep goes by it, and by its refusals") {
   Bench bench;
-  bench.settings.suspend = SuspendBy::automatic;
   bench.bus.start_logind();
   CHECK(bench.check().empty());
   bench.begin_sleep();

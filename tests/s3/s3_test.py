@@ -30,7 +30,6 @@ redis=10.0.2.2:{redis}
 redis-user=agent-s1
 redis-password-file=/etc/nemuri/redis.password
 address=127.0.0.1
-suspend=sys
 """
 SETTINGS = {"pool": "s3", "startup_timeout": "1s"}
 

@@ -11,8 +11,6 @@
 
 namespace tools::agent {
 
-enum class SuspendBy { automatic, logind, sys, command };
-
 struct AgentSettings {
   actors::HostId host;
   std::string pool = "default";
@@ -29,8 +27,7 @@ struct AgentSettings {
   actors::Mcores capacity;  ///< 0: all cores that are online
   std::string cgroup;       ///< empty: the host is the whole machine
 
-  /// automatic: a command if one is given, else logind if it runs, else /sys/power/state
-  SuspendBy suspend = SuspendBy::automatic;
+  /// Empty: the host suspends by logind if that runs, else by /sys/power/state.
   std::vector<std::string> suspend_command;
   std::vector<std::string> poweroff_command{"poweroff"};  ///< used if logind does not run
   std::string wake_device;  ///< network interface that must have Wake-on-LAN on; empty: no check

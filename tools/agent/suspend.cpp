@@ -262,10 +262,8 @@ Failure suspend(const AgentSettings& settings, bool only_check) {
   if (!settings.suspend_command.empty())
     return only_check ? std::nullopt : run_command("suspend", settings.suspend_command);
   if (auto failure = select_deep(power)) return failure;
-  if (settings.suspend != SuspendBy::sys) {
-    auto answer = ask_logind(settings.bus, SleepMode::suspend, !only_check);
-    if (!answer.absent || settings.suspend == SuspendBy::logind) return std::move(answer.failure);
-  }
+  auto answer = ask_logind(settings.bus, SleepMode::suspend, !only_check);
+  if (!answer.absent) return std::move(answer.failure);
   return only_check ? std::nullopt : write_file(power + "/state", "mem");
 }
 

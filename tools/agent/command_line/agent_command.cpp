@@ -4,7 +4,6 @@
 #include <fstream>
 #include <iostream>
 #include <iterator>
-#include <map>
 #include <memory>
 #include <optional>
 #include <sstream>
@@ -22,11 +21,6 @@
 namespace tools::agent {
 
 namespace {
-
-const std::map<std::string, SuspendBy> kSuspendBy{{"auto", SuspendBy::automatic},
-                                                  {"logind", SuspendBy::logind},
-                                                  {"sys", SuspendBy::sys},
-                                                  {"command", SuspendBy::command}};
 
 constexpr auto kFooter = R"(Example:
   nemuri agent --host h1 --pool lab --redis 10.77.0.254:7379 --redis-user agent-h1 \
@@ -113,13 +107,6 @@ void add_sleep_options(CLI::App& app, Options& options) {
                  "without a shell, and spaces separate its arguments")
       ->group("Host");
   app.add_option(
-         "--suspend", settings.suspend,
-         "How the host suspends to RAM: logind, sys (writes \"mem\" to /sys/power/state), command "
-         "(--suspend-command), or auto: the first of command, logind and sys that is available")
-      ->transform(CLI::CheckedTransformer(kSuspendBy).description(""))
-      ->default_str("auto")
-      ->group("Host");
-  app.add_option(
          "--wake-device", settings.wake_device,
          "Network card that wakes the host. Before each sleep, the agent arms Wake-on-LAN there, "
          "and refuses to sleep if that fails")
@@ -152,17 +139,6 @@ void add_options(CLI::App& app, Options& options) {
       ->configurable(false);
   app.allow_config_extras(CLI::config_extras_mode::error);
   app.footer(kFooter);
-}
-
-// Checks the required options. CLI11's required() would fail before the --config file is read.
-void check_needed(const CLI::App& app, const Options& options) {
-  for (const char* name : {"--host", "--redis"})
-    if (app.count(name) == 0) throw CLI::RequiredError{name};
-  const SuspendBy by = options.settings.suspend;
-  if (by == SuspendBy::command && options.suspend_command.empty())
-    throw CLI::RequiredError{"--suspend-command (for --suspend command)"};
-  if (by != SuspendBy::automatic && by != SuspendBy::command && !options.suspend_command.empty())
-    throw CLI::ExcludesError{"--suspend-command", "--suspend logind, sys"};
 }
 
 void read_options(CLI::App& agent, const std::string& path) try {
@@ -214,7 +190,9 @@ void add_agent(CLI::App& app, int& exit_code) {
       exit_code = options->join ? join() : exit_code_of(leave_pool());
       return;
     }
-    check_needed(agent, *options);
+    // CLI11's required() would fail before the --config file is read.
+    for (const char* name : {"--host", "--redis"})
+      if (agent.count(name) == 0) throw CLI::RequiredError{name};
     exit_code = run(*options);
   });
 }
