@@ -64,7 +64,7 @@ struct AckHeard {
 };
 /// quiet: the host can sleep. in_use: a domain is here. unfit: the host could not sleep, or could
 /// not be woken. unknown: libvirt did not answer, or the host's duties have changed since the last
-/// host info. person: somebody works at a terminal.
+/// host info. person: somebody works at a terminal, or has an image open.
 enum class Presence { quiet, in_use, unfit, unknown, person };
 struct SleepChecked {
   int look = 0;  ///< copy of CheckSleep::look; answers to earlier checks are ignored

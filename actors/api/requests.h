@@ -165,22 +165,28 @@ struct TestWake : Command {
   }
 };
 
-/// Stops new migrations and sleeps, or allows them again. Done when no migration runs.
-struct Pause : Command {
-  static constexpr auto kKind = "pause"sv;
+/// Takes, renews or ends an inhibitor. Done when its hosts are awake and its VMs do not migrate.
+struct Inhibit : Command {
+  static constexpr auto kKind = "inhibit"sv;
   // Scripts must not fail because the controller has just started.
   static constexpr std::optional kIfNotLeading{reactor::Errc::busy};
-  bool on = true;                  ///< the default is true; false: end the pause
-  std::optional<Duration> time{};  ///< none: until it is ended
+  std::string subject{};  ///< a host, or the name or UUID of a VM; empty: the pool
+  std::string name{};  ///< of the inhibitor; if it is empty, `end` ends all that no program holds
+  actors::Inhibit what = actors::Inhibit::all;  ///< `all` (the default), `sleep` or `pause`
+  std::string why{};                            ///< for people
+  std::optional<Duration> time{};               ///< none: until it is ended
+  bool lease = false;  ///< it ends after 30 s, unless the request is repeated
+  bool end = false;
   static void fields(auto& archive, auto& self) {
     Command::fields(archive, self);
-    archive("on", self.on)("time_ms", self.time);
+    archive("subject", self.subject)("name", self.name)("what", self.what)("why", self.why);
+    archive("time_ms", self.time)("lease", self.lease)("end", self.end);
   }
 };
 
 /// The requests that only read. Both sockets take them.
 using Queries = std::tuple<GetStatus, GetControllers, GetMeters, Explain>;
 using Commands = std::tuple<GetProgress, Place, Create, Start, Stop, Migrate, Recover, Repair,
-                            Maintenance, Sleep, Wake, TestWake, Pause>;
+                            Maintenance, Sleep, Wake, TestWake, Inhibit>;
 
 }  // namespace actors::api

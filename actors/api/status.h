@@ -4,6 +4,7 @@
 #include "actors/api/protocol.h"
 #include "actors/host/host_actor.h"
 #include "actors/messages/change.h"
+#include "actors/messages/inhibitors.h"
 #include "actors/vm/vm_actor.h"
 
 namespace actors::api {
@@ -187,6 +188,22 @@ struct AlertStatus {
   }
 };
 
+struct InhibitorStatus {
+  std::string name{};
+  ActorKind actor{};      ///< what it is about
+  std::string subject{};  ///< the name of that VM, host or pool
+  actors::Inhibit what{};
+  Holder holder{};
+  std::string why{};
+  Duration age{};                       ///< time since it began
+  std::optional<Duration> clears_in{};  ///< none: its holder ends it
+  static void fields(auto& archive, auto& self) {
+    archive("name", self.name)("actor", self.actor)("subject", self.subject)("what", self.what);
+    archive("holder", self.holder)("why", self.why)("for_ms", self.age);
+    archive("clears_in_ms", self.clears_in);
+  }
+};
+
 enum class ControllerRole { leader, standby, not_leading };
 constexpr auto names(ControllerRole) {
   return std::array{"leader"sv, "standby"sv, "not_leading"sv};
@@ -246,14 +263,15 @@ struct Status : ControlPlane {
   std::vector<VmStatus> vms{};
   std::vector<InactiveVmStatus> shut_off{};
   std::vector<MigrationStatus> migrations{};
-  std::vector<AlertStatus> alerts{};    ///< those that are open
+  std::vector<AlertStatus> alerts{};  ///< those that are open
+  std::vector<InhibitorStatus> inhibitors{};
   std::optional<std::string> repair{};  ///< what `nemuri recover` does now
   static void fields(auto& archive, auto& self) {
     ControlPlane::fields(archive, self);
     archive("pool", self.pool)("state", self.state)("why", self.why);
     archive("clears_in_ms", self.clears_in)("dry_run", self.dry_run)("hosts", self.hosts);
     archive("vms", self.vms)("shut_off", self.shut_off)("migrations", self.migrations);
-    archive("alerts", self.alerts)("repair", self.repair);
+    archive("alerts", self.alerts)("inhibitors", self.inhibitors)("repair", self.repair);
   }
 };
 

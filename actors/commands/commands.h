@@ -32,6 +32,16 @@ inline reactor::Error refusal(std::string why) {
   return {reactor::Errc::refused, std::move(why)};
 }
 
+inline std::optional<reactor::Instant> end_of(const Context& context,
+                                              std::optional<Duration> time) {
+  return time ? std::optional{context.now + *time} : std::nullopt;
+}
+
+/// None counts as never.
+inline bool ends_later(std::optional<reactor::Instant> one, std::optional<reactor::Instant> other) {
+  return one.value_or(reactor::Instant::max()) > other.value_or(reactor::Instant::max());
+}
+
 /// The refusal for the first of these hosts that the pool does not have.
 std::optional<reactor::Error> unknown_host(const Pool& pool, const std::vector<HostId>& hosts);
 
@@ -53,6 +63,8 @@ Decision accept(const Context& context, const api::Maintenance& request);
 Decision accept(const Context& context, const api::Sleep& request);
 Decision accept(const Context& context, const api::Wake& request);
 Decision accept(const Context& context, const api::TestWake& request);
-Decision accept(const Context& context, const api::Pause& request);
+
+// This is in inhibit.cpp.
+Decision accept(const Context& context, const api::Inhibit& request);
 
 }  // namespace actors::commands

@@ -1,4 +1,4 @@
-// The commands for hosts and for the whole pool: maintenance, sleep, wake, wake test, pause.
+// The commands for hosts: maintenance, sleep, wake, wake test.
 #include <fmt/ranges.h>
 
 #include "actors/base/text.h"
@@ -12,15 +12,6 @@ using reactor::Instant;
 using reactor::Result;
 
 namespace {
-
-std::optional<Instant> end_of(const Context& context, std::optional<Duration> time) {
-  return time ? std::optional{context.now + *time} : std::nullopt;
-}
-
-/// None counts as never.
-bool ends_later(std::optional<Instant> one, std::optional<Instant> other) {
-  return one.value_or(Instant::max()) > other.value_or(Instant::max());
-}
 
 /// True if the command waits for nothing. Otherwise adds why the pool does not work on it.
 Result<bool> nothing_left(const Context& context, api::Progress& out) {
@@ -151,27 +142,6 @@ struct UntilTested {
   }
 };
 
-// After a restore has failed, an alert tells of it.
-Result<bool> no_migration_runs(const Context& context, api::Progress& out) {
-  const Pool& pool = context.pool;
-  if (const auto& why = context.reconciler.why_not_leading()) {
-    out.waits_for = {"the controller, which cannot see the pool: " + *why};
-    return false;
-  }
-  if (!context.reconciler.pause().on)
-    return refusal("the pause has ended, so VMs may migrate again");
-  for (const api::MigrationStatus& one : migrations_of(context.now, pool))
-    out.waits_for.push_back(fmt::format("the migration of {} from {} to {} ({}: {})",
-                                        as_name(one.vm), one.source.text, one.target.text,
-                                        one.phase, one.last));
-  for (const auto& [vm, restore] : pool.restores)
-    if (restore.failures == 0 && pool.vms.contains(vm) && !pool.migration_of(vm))
-      out.waits_for.push_back("the restore of the snapshots of " +
-                              shown_name(pool.name_of_vm(vm), vm));
-  if (out.waits_for.empty()) out.messages = {"no migration runs"};
-  return out.waits_for.empty();
-}
-
 }  // namespace
 
 std::optional<reactor::Error> unknown_host(const Pool& pool, const std::vector<HostId>& hosts) {
@@ -236,27 +206,6 @@ Decision accept(const Context& context, const api::TestWake& request) {
   if (names.empty())
     return refusal("no host can be tested now: none is empty and allowed to sleep");
   return Accepted{{asked}, {}, names, UntilTested{names}};
-}
-
-Decision accept(const Context& context, const api::Pause& request) {
-  const input::PauseAsked known = context.reconciler.pause();
-  if (!request.on)
-    return Accepted{{input::PauseAsked{false, {}}},
-                    {.messages = {known.on ? "the pause has ended" : "the pool was not paused"}}};
-  const auto length = [&](std::optional<Instant> end) {
-    return end ? "for " + age_text(*end - context.now) : "until you type `nemuri pool resume`";
-  };
-  const auto until = end_of(context, request.time);
-  Accepted out{.watch = no_migration_runs};
-  if (known.on && ends_later(known.until, until)) {
-    out.answer.messages = {"the pool is already paused " + length(known.until) +
-                           "; this command does not shorten that"};
-  } else {
-    out.inputs = {input::PauseAsked{true, until}};
-    out.answer.messages = {"the pool is paused " + length(until) +
-                           ": nemuri starts no migration and puts no host to sleep"};
-  }
-  return out;
 }
 
 }  // namespace actors::commands

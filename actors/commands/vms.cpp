@@ -4,6 +4,7 @@
 #include "actors/policy/cluster_view.h"
 #include "actors/policy/filters.h"
 #include "actors/pool/blockers.h"
+#include "actors/pool/inhibited.h"
 #include "actors/pool/vm_lookup.h"
 
 namespace actors::commands {
@@ -98,6 +99,8 @@ std::string why_not_migrate(const Context& context, const VmId& vm) {
     return as_name(pool.name_of_vm(vm)) +
            " cannot move now: " + (why ? to_text(*why) : "it already asks for another host");
   }
+  if (const Inhibitor* one = keeps_in_place(pool, vm, Motive::asked))
+    return "it is " + to_text(one->reason()) + "; wait for that, or see nemuri inhibit --help";
   if (const auto stays = actor.fixed(context.now); stays && stays->code == ReasonCode::stop_asked)
     return "it " + to_text(*stays) + see_explanation(pool, vm);
   const auto away = why_none_leaves(pool, actor.host());

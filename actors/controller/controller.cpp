@@ -248,13 +248,14 @@ void Controller::leading(ports::Leadership lead) {
     if (const auto vm = VmId::parse(key)) event.snapshots.push_back(*vm);
   if (!std::exchange(has_led_, true)) {
     event.records = tables::records(saved_[Table::hosts], since_1970());
-    if (saved_[Table::pool].contains("pause"))
-      event.pause = tables::pause(saved_[Table::pool]["pause"], loop_.now(), since_1970());
+    event.inhibitors = tables::inhibitors(saved_[Table::pool], since_1970());
     event.histories = tables::histories(saved_[Table::histories]);
     event.holds = tables::holds(saved_[Table::holds], loop_.now(), since_1970());
     event.repair = tables::saved_repair(saved_[Table::pool], since_1970());
   } else {
     carry_out(effect::SaveRepair{});
+    for (const Inhibitor& one : tables::inhibitors(saved_[Table::pool], {}))  // it may have ended
+      carry(effect::SaveInhibitor{one.id});
   }
   for (auto& [vm, text] : saved_[Table::histories])
     text = std::string{};  // only the keys are needed from now on
@@ -289,8 +290,8 @@ void Controller::carry(const Effect& effect) {
       [&](const effect::SaveRecord& it) {
         commit(ports::Writes{{Table::hosts, it.host.text, it.record.to_text(since_1970())}});
       },
-      [&](const effect::SavePause& it) {
-        commit(tables::save_pause({it.on, it.until}, since_1970()));
+      [&](const effect::SaveInhibitor& it) {
+        commit(tables::save_inhibitor(reconciler_.pool().inhibitors, it.id, since_1970()));
       },
       [&](const effect::UpdateMigration& it) {
         commit(tables::update_migration(saved_[Table::migrations], it.move), reporter(it));

@@ -12,12 +12,18 @@ using reactor::Errc;
 using reactor::Error;
 using reactor::Result;
 
-constexpr auto kUntilResumed = "until resumed";
+constexpr auto kInhibitorKey = "inhibitor ";
 
 namespace {
 
 reactor::Instant saved_time(const std::string& text, Duration ahead) {
   return reactor::Instant{Duration{to_number(text).value_or(0)} - ahead};
+}
+
+Inhibitor shifted(Inhibitor inhibitor, Duration by) {
+  inhibitor.since += by;
+  if (inhibitor.until) *inhibitor.until += by;
+  return inhibitor;
 }
 
 }  // namespace
@@ -36,16 +42,18 @@ std::vector<SavedMigration> moves(const Rows& migrations) {
   return out;
 }
 
-input::PauseAsked pause(const std::string& text, reactor::Instant now, Duration ahead) {
-  const reactor::Instant until = saved_time(text, ahead);
-  if (until > now) return {true, until};
-  return {text == kUntilResumed, std::nullopt};
+std::vector<Inhibitor> inhibitors(const Rows& pool, Duration ahead) {
+  std::vector<Inhibitor> out;
+  for (const auto& [key, text] : pool)
+    if (Inhibitor one; key.starts_with(kInhibitorKey) && from_json_text(text, one))
+      out.push_back(shifted(std::move(one), -ahead));
+  return out;
 }
 
-Writes save_pause(const input::PauseAsked& pause, Duration ahead) {
-  std::string text = pause.on ? kUntilResumed : "";
-  if (pause.until) text = std::to_string((pause.until->time_since_epoch() + ahead).count());
-  return {{Table::pool, "pause", text}};
+Writes save_inhibitor(const Inhibitors& all, const InhibitorId& id, Duration ahead) {
+  Writes out{{Table::pool, kInhibitorKey + json_text(id)}};
+  if (const Inhibitor* one = all.find(id)) out[0].text = json_text(shifted(*one, ahead));
+  return out;
 }
 
 std::optional<SavedRepair> saved_repair(const Rows& pool, Duration ahead) {

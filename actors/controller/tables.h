@@ -18,11 +18,11 @@ LoadHistories histories(const ports::Rows& rows);
 /// Leaves out the holds that are over.
 input::Holds holds(const ports::Rows& rows, reactor::Instant now, Duration ahead);
 
-input::PauseAsked pause(const std::string& text, reactor::Instant now, Duration ahead);
+std::vector<Inhibitor> inhibitors(const ports::Rows& pool, Duration ahead);
 std::optional<SavedRepair> saved_repair(const ports::Rows& pool, Duration ahead);
 ports::Writes save_repair(const ports::Rows& pool, const std::optional<Repair>& repair,
                           Duration ahead);
-ports::Writes save_pause(const input::PauseAsked& pause, Duration ahead);
+ports::Writes save_inhibitor(const Inhibitors& all, const InhibitorId& id, Duration ahead);
 
 ports::Writes save_migration(const ports::SavedMigration& move, const std::string& xml);
 /// If the saved migration has a different source, it can only be marked as over, so that no host

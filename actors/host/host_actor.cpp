@@ -71,8 +71,6 @@ std::string HostActor::duties() const {
 void HostActor::load(const HostContext& context, const HostRecord& record) {
   record_ = record;
   update_profile(context);
-  if (record_.used_until() > context.now)
-    use(context, {.how = "before this controller started", .until = record_.used_until()});
 }
 
 HostRecord& HostActor::edit_record() {
@@ -116,6 +114,7 @@ Instant HostActor::reconcile(const HostContext& context, const HostLoad& load,
   if (info_ && info_->state == ports::AgentState::down && demand.residents == 0)
     tell(context, ReportedDown{});
   if (answers()) note_power(LastPower::on);
+  follow_inhibitors(context, demand);
   tell(context, needed(context, demand));
   ready_in_ = time_until_ready(context.now);
   report_idle(context, demand.may_act && demand.vms == 0);
@@ -127,6 +126,14 @@ Instant HostActor::reconcile(const HostContext& context, const HostLoad& load,
                    record_.maintenance_until().value_or(kNever),
                    profile_.next_cycle_at.value_or(kNever), quarantined_until_.value_or(kNever),
                    info_wanted_ ? read_info_at_ : kNever});
+}
+
+// The grace may have begun in this very call, so `demand` cannot have it.
+void HostActor::follow_inhibitors(const HostContext& context, const Demand& demand) {
+  std::optional<Reason> why = demand.inhibited;
+  for (const Inhibitor& one : context.inhibitors.of(config_.name))
+    if (!why && one.what == Inhibit::grace) why = one.reason();
+  if (why != power_.inhibited()) tell(context, Inhibited{std::move(why)});
 }
 
 // A host that has just woken waits one turn, because the next turn may choose it for the reserve.
@@ -160,8 +167,6 @@ void HostActor::report_idle(const HostContext& context, bool may_act) {
   if (std::exchange(reported_idle_, why->code) != why->code) report(context, *std::move(why));
 }
 
-// Each use by a person extends the time that the host stays awake. To avoid many writes, the record
-// gets only an extension of more than a tenth.
 void HostActor::tell(const HostContext& context, const HostEvent& event) {
   const Instant before = since();
   const HostOutcome outcome = power_.on(context.now, profile_, context.settings.power, event);
@@ -170,9 +175,9 @@ void HostActor::tell(const HostContext& context, const HostEvent& event) {
       context.out.ask(effect::WakeHost{config_.name, wake->method, wake->attempt});
     if (const auto* command = std::get_if<TellAgent>(&effect)) send(context, command->kind);
     if (std::holds_alternative<AskPower>(effect)) context.out.ask(effect::ReadPower{config_.name});
+    if (const auto* person = std::get_if<ManualUse>(&effect))
+      context.inhibitors.give_grace({{}, config_.name}, person->how, context.now, *person->until);
   }
-  if (power_.used_until() - record_.used_until() > context.settings.power.manual_grace / 10)
-    edit_record().use(power_.used_until());
   if (!outcome.change) return;
   const Reason& why = outcome.change->reason;
   const bool rejected = why.code == no_libvirt && connection_.rejected;
@@ -265,7 +270,7 @@ void HostActor::use(const HostContext& context, ManualUse how) {
 
 void HostActor::release(const HostContext& context) {
   tell(context, Released{});
-  edit_record().use(context.now);
+  context.inhibitors.erase({{}, config_.name, kGraceName});
 }
 
 void HostActor::maintain(const HostContext& context, bool on, std::optional<Instant> until) {

@@ -10,6 +10,7 @@
 #include "actors/host/rejections.h"
 #include "actors/host/sample_guard.h"
 #include "actors/messages/host_record.h"
+#include "actors/messages/inhibitors.h"
 
 namespace actors {
 
@@ -21,18 +22,20 @@ struct HostContext {
   const Settings& settings;
   std::int64_t epoch;  ///< of this controller
   Turn& out;
+  Inhibitors& inhibitors;
 };
 
 /// What the pool wants of a host.
 struct Demand {
-  std::int64_t vms = 0;        ///< VMs that run or may run here, or are coming
-  std::int64_t residents = 0;  ///< VMs that have their home here
-  bool leads = false;          ///< this controller leads the pool
-  bool may_act = false;        ///< and it may begin something new
-  bool reserve = false;        ///< the host stays awake for the next busy VM
-  bool may_test = false;       ///< no other host is in a wake test
-  std::int64_t watched = 0;    ///< of `vms`: those that nemuri only looks for here
-  bool may_sleep = true;       ///< false: another manager could still start a VM here
+  std::int64_t vms = 0;               ///< VMs that run or may run here, or are coming
+  std::int64_t residents = 0;         ///< VMs that have their home here
+  bool leads = false;                 ///< this controller leads the pool
+  bool may_act = false;               ///< and it may begin something new
+  bool reserve = false;               ///< the host stays awake for the next busy VM
+  bool may_test = false;              ///< no other host is in a wake test
+  std::int64_t watched = 0;           ///< of `vms`: those that nemuri only looks for here
+  bool may_sleep = true;              ///< false: another manager could still start a VM here
+  std::optional<Reason> inhibited{};  ///< an inhibitor needs the host awake
 };
 
 /// The connection to a host's libvirt. It is closed while the host sleeps.
@@ -185,6 +188,7 @@ class HostActor {
   void connect(const HostContext& context);
   bool has_fresh_sample(const HostContext& context, const HostLoad& load) const;
   Needed needed(const HostContext& context, const Demand& demand);
+  void follow_inhibitors(const HostContext& context, const Demand& demand);
   void report_idle(const HostContext& context, bool may_act);
   void tell(const HostContext& context, const HostEvent& event);
   void send(const HostContext& context, ports::CommandKind kind);

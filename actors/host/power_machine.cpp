@@ -102,7 +102,7 @@ HostOutcome PowerMachine::on(Instant now, const PowerProfile& profile,
 }
 
 // Remembers events that describe a state, so that none is lost when the actor's state changes.
-void PowerMachine::note(const Context& context) {
+void PowerMachine::note(Context& context) {
   const auto* answer = context.get<CommandAnswered>();
   if (answer && answer->refusal == ports::RefusalKind::too_late) wanted_ = true;
   if (answer && answer->refusal == ports::RefusalKind::unable) refused_ = true;  // maybe very late
@@ -130,19 +130,16 @@ void PowerMachine::note(const Context& context) {
                    reserve_ = needed.reserve;
                  },
                  [&](const SamplesIgnored& ignored) { sample_fault_ = ignored.why; },
-                 [&](const Released&) { manual_use_.reset(); }, [](const auto&) {}},
+                 [&](const Inhibited& by) { inhibited_ = by.why; }, [](const auto&) {}},
              context.event);
 }
 
-void PowerMachine::used(const Context& context, const ManualUse& person) {
+void PowerMachine::used(Context& context, const ManualUse& person) {
   const Instant until = person.until.value_or(context.now + context.settings.manual_grace);
   const bool is_down = state_ == suspending || state_ == asleep || state_ == switched_off;
   wanted_ = wanted_ || (person.wake && is_down);
-  if (until > std::max(context.now, used_until()))
-    manual_use_ = Reason{.code = manual_use,
-                         .values = {(until - context.now).count()},
-                         .detail = person.how,
-                         .clears_at = until};
+  if (until > context.now)
+    context.out.effects.emplace_back(ManualUse{.how = person.how, .until = until});
 }
 
 // No `default:`: a new state does not compile (-Werror=switch) until it is handled here.
@@ -256,7 +253,7 @@ PowerMachine::Next PowerMachine::on_awake(Context& context) {
 // the best guess for the time that it will stay empty.
 std::optional<Reason> PowerMachine::postponed(const PowerProfile& profile) const {
   if (test_sleep_) return std::nullopt;
-  std::optional<Reason> out = manual_use_;
+  std::optional<Reason> out = inhibited_;
   const auto wait = [&](ReasonCode code, Instant until) {
     if (!out || until > out->clears_at) out = Reason{.code = code, .clears_at = until};
   };
@@ -336,15 +333,17 @@ PowerMachine::Next PowerMachine::answered(Context& context, const CommandAnswere
   }
   suspend_notice_at_.reset();
   refused_ = true;
-  const bool in_use = answer.refusal == ports::RefusalKind::in_use;
+  const bool has_vm = answer.refusal == ports::RefusalKind::in_use;
   const bool not_now = answer.refusal == ports::RefusalKind::not_now;
   const bool person = answer.refusal == ports::RefusalKind::person;
-  if (!in_use && !not_now && !person) return fail(context, suspend_refused, answer.detail);
+  if (!has_vm && !not_now && !person) return fail(context, suspend_refused, answer.detail);
   not_before_ = context.now + kAfterInUse;
   if (person) used(context, {in_quotes(answer.detail)});
-  if (person && manual_use_) return Step{awake, *manual_use_};
+  if (const Duration grace = context.settings.manual_grace; person && grace > Duration{})
+    return Step{awake,
+                {manual_use, {grace.count()}, {}, in_quotes(answer.detail), context.now + grace}};
   return Step{awake,
-              {.code = in_use ? suspend_in_use : suspend_not_now,
+              {.code = has_vm ? suspend_in_use : suspend_not_now,
                .detail = answer.detail,
                .clears_at = not_before_}};
 }
@@ -384,6 +383,7 @@ PowerMachine::Next PowerMachine::wake_if_needed(Context& context) {
   const Duration slept = context.now - since_;
   if (unknown_) return begin_wake(context, {.code = host_unknown});
   if (vms_ > 0) return begin_wake(context, {.code = host_needed, .values = {vms_}});
+  if (must_be_awake()) return begin_wake(context, *inhibited_);
   if (reserve_) return begin_wake(context, {.code = reserve_wanted});
   if (wanted_) return begin_wake(context, {.code = wake_requested});
   if (!test_sleep_ || slept < *test_sleep_) return {};
@@ -391,7 +391,7 @@ PowerMachine::Next PowerMachine::wake_if_needed(Context& context) {
 }
 
 // A person or the host's clock has switched it on. If its boot fails, people must hear of that.
-PowerMachine::Next PowerMachine::came_on(const Context& context) {
+PowerMachine::Next PowerMachine::came_on(Context& context) {
   const bool by_clock = test_sleep_ || woke_by_clock(context.now - since_, context.profile);
   if (!by_clock && context.settings.manual_grace > Duration{})
     used(context,
@@ -480,7 +480,7 @@ Instant PowerMachine::missing_at(const PowerSettings& settings) const {
 
 Instant PowerMachine::unneeded_at(const PowerProfile& profile,
                                   const PowerSettings& settings) const {
-  if (vms_ > 0 || !profile.may_sleep || reserve_) return Instant::max();
+  if (vms_ > 0 || !profile.may_sleep || reserve_ || must_be_awake()) return Instant::max();
   const Instant idle = std::max(empty_since_, since_) + settings.idle_before_sleep;
   return std::max({idle, not_before_, since_ + settings.min_awake});
 }

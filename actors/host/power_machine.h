@@ -49,14 +49,18 @@ struct ManualUse {    ///< a person or another tool uses the host
   std::string how;    ///< for people: "somebody woke it"
   bool wake = false;  ///< wants the host awake, also if it sleeps or falls asleep
   std::optional<reactor::Instant> until{};  ///< end of the use; none: now + power.manual_grace
+  friend bool operator==(const ManualUse&, const ManualUse&) = default;
+};
+struct Inhibited {  ///< its inhibitor; with `manual_use`, only a grace
+  std::optional<Reason> why;
 };
 struct Released {};  ///< no person needs the host any more, so a failed wake is not repeated
 struct PowerRead {
   std::optional<ports::Power> power;  ///< none: not known
 };
 using HostEvent = std::variant<Needed, Connected, Sampled, SamplesIgnored, ReportedDown, Recorded,
-                               CommandAnswered, CommandLost, WakeFailed, ManualUse, Released,
-                               PowerRead, reactor::Tick>;
+                               CommandAnswered, CommandLost, WakeFailed, ManualUse, Inhibited,
+                               Released, PowerRead, reactor::Tick>;
 
 /// `suspending`, `asleep` and `waking` also mean: shutting down, off and booting.
 /// `switched_off`: off, but not by nemuri. Only a person wakes such a host.
@@ -86,7 +90,8 @@ struct TellAgent {
 struct AskPower {
   friend bool operator==(const AskPower&, const AskPower&) = default;
 };
-using HostEffect = std::variant<TellAgent, Wake, AskPower>;
+/// ManualUse: the host needs a grace.
+using HostEffect = std::variant<TellAgent, Wake, AskPower, ManualUse>;
 
 struct HostOutcome {
   std::optional<HostChanged> change;
@@ -116,10 +121,7 @@ class PowerMachine {
                                       const PowerSettings& settings) const;
   /// True if the host has sent a fresh sample since this controller started.
   bool heard_once() const { return sampled_.has_value(); }
-  /// The host stays awake until this time, because a person uses it.
-  reactor::Instant used_until() const {
-    return manual_use_ ? *manual_use_->clears_at : reactor::Instant{};
-  }
+  const std::optional<Reason>& inhibited() const { return inhibited_; }
   /// True if the agent refused a command to sleep, and no suspend has been confirmed since.
   bool refused_sleep() const { return refused_; }
   /// The last wake: what was tried, and since when.
@@ -133,7 +135,7 @@ class PowerMachine {
     archive("suspend_notice_at", self.suspend_notice_at_)("asked_power", self.asked_power_);
     archive("not_before", self.not_before_)("down", self.down_)("unknown", self.unknown_);
     archive("test_sleep_ms", self.test_sleep_)("reserve", self.reserve_);
-    archive("sample_fault", self.sample_fault_)("manual_use", self.manual_use_);
+    archive("sample_fault", self.sample_fault_)("inhibited", self.inhibited_);
     archive("refused", self.refused_)("wanted", self.wanted_)("last_power", self.last_power_);
     archive("power", self.power_)("released_at", self.released_at_)("in_use", self.in_use_);
   }
@@ -146,7 +148,7 @@ class PowerMachine {
   using Next = std::optional<Step>;  ///< none: the state does not change
   struct Context;                    ///< the data of one call of on()
 
-  void note(const Context& context);
+  void note(Context& context);
   Next step(Context& context);
   Next on_unreachable(Context& context);
   Next wake_unseen(Context& context);
@@ -157,7 +159,7 @@ class PowerMachine {
   Next on_faulty(Context& context);
   Next on_switched_off(Context& context);
   Next found_off(const Context& context);
-  Next came_on(const Context& context);
+  Next came_on(Context& context);
   Next wake_if_needed(Context& context);
   Next give_up_wake(const Context& context);
   Next missing(const Context& context) const;
@@ -166,7 +168,7 @@ class PowerMachine {
   Next fell_asleep(const Context& context);
   Step begin_wake(Context& context, Reason reason);
   Step fail(const Context& context, ReasonCode code, std::string detail = {});
-  void used(const Context& context, const ManualUse& person);
+  void used(Context& context, const ManualUse& person);
   void poll_power(Context& context);
   reactor::Instant poll_at(const PowerProfile& profile) const;
   std::optional<Reason> postponed(const PowerProfile& profile) const;
@@ -174,6 +176,7 @@ class PowerMachine {
                                  const PowerSettings& settings) const;
   bool heard(const Context& context) const;
   bool reads_on(const PowerProfile& profile) const;
+  bool must_be_awake() const { return inhibited_ && inhibited_->code != ReasonCode::manual_use; }
   bool is_stuck(const PowerProfile& profile) const;
   reactor::Instant unneeded_at(const PowerProfile& profile, const PowerSettings& settings) const;
   reactor::Instant missing_at(const PowerSettings& settings) const;
@@ -202,8 +205,8 @@ class PowerMachine {
   LastPower last_power_ = LastPower::unknown;
   std::optional<reactor::Instant> released_at_;  ///< when an operator last told the host to sleep
   reactor::Instant not_before_{};                ///< earliest time of the next suspend
-  std::optional<Reason> manual_use_;  ///< a person's last use of the host, and when it expires
-  bool wanted_ = false;               ///< a wake is due: `nemuri wake`, or a VM arrived late
+  std::optional<Reason> inhibited_;
+  bool wanted_ = false;  ///< a wake is due: `nemuri wake`, or a VM arrived late
 };
 
 }  // namespace actors

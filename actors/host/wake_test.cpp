@@ -30,7 +30,7 @@ bool HostActor::must_test_alarm() const {
 bool HostActor::may_begin_test(const HostContext& context) const {
   const PowerSettings& power = context.settings.power;
   const bool idle = power_.idle(context.now, profile_, power).has_value();
-  if (test_alarm_ && power_.used_until() > context.now) return false;
+  if (test_alarm_ && power_.inhibited()) return false;
   if (test_ == WakeTest::asked) return idle || state() == asleep || left_awake(context.now, power);
   return idle && test_ == WakeTest::none && power.wake_test == WakeTestMode::required &&
          (!record_.proven(context.now, power) || must_test_alarm()) && context.now >= test_at_;

@@ -44,6 +44,7 @@ enum class AlertKind {
   unreachable,
   maintenance_stuck,
   migrations_failing,
+  in_use,
   damaged,  ///< this and `down` are sent before a controller leads, so no journal has them
   down
 };
@@ -62,6 +63,7 @@ constexpr auto names(AlertKind) {
                     "unreachable"sv,
                     "maintenance_stuck"sv,
                     "migrations_failing"sv,
+                    "in_use"sv,
                     "damaged"sv,
                     "down"sv};
 }

@@ -4,6 +4,7 @@
 
 #include "actors/messages/change.h"
 #include "actors/messages/host_record.h"
+#include "actors/messages/inhibitors.h"
 #include "actors/messages/repair_plan.h"
 #include "actors/ports/agent_commands.h"
 #include "actors/ports/hypervisor.h"
@@ -188,12 +189,12 @@ struct SaveRecord {
   }
 };
 
-struct SavePause {
-  static constexpr auto kKind = "save_pause"sv;
+/// Saves the inhibitor as it is now, or deletes it.
+struct SaveInhibitor {
+  static constexpr auto kKind = "save_inhibitor"sv;
   static constexpr bool kConsequences = false;
-  bool on = true;
-  std::optional<reactor::Instant> until;  ///< none: until an operator ends it
-  static void fields(auto& archive, auto& self) { archive("on", self.on)("until", self.until); }
+  InhibitorId id{};
+  static void fields(auto& archive, auto& self) { archive("id", self.id); }
 };
 
 struct SendCommand {
@@ -254,7 +255,7 @@ using Effect =
                  effect::Search, effect::Inspection, effect::ReadPower, effect::SaveDefinition,
                  effect::UpdateMigration, effect::DropDefinition, effect::Migrate,
                  effect::ResumePostcopy, effect::Act, effect::RestartVm, effect::Create,
-                 effect::SaveRecord, effect::SavePause, effect::SendCommand, effect::Probe,
+                 effect::SaveRecord, effect::SaveInhibitor, effect::SendCommand, effect::Probe,
                  effect::WakeHost, effect::SendAlert, effect::RestoreSnapshots, effect::ReadCloud,
                  effect::Cordon, effect::CheckRepair, effect::RepairCall, effect::SaveRepair>;
 

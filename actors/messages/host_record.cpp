@@ -121,7 +121,7 @@ bool HostRecord::is_reliable() const {
 }
 
 void HostRecord::shift(Duration by) {
-  for (auto* time : {&woke_at_, &used_until_, &maintenance_until_})
+  for (auto* time : {&woke_at_, &maintenance_until_})
     if (*time) **time += by;
   if (!slept_at_) return;
   for (Instant& time : *slept_at_)

@@ -77,10 +77,6 @@ class HostRecord {
   /// Records a failed wake. The methods up to `method` count as tried.
   void failed(const HostConfig& config, std::int64_t method);
 
-  /// The host stays awake until this time, because a person uses it.
-  void use(reactor::Instant until) { used_until_ = until; }
-  reactor::Instant used_until() const { return used_until_.value_or(reactor::Instant{}); }
-
   LastPower last_power() const { return last_power_.value_or(LastPower::unknown); }
   void set_last_power(LastPower power) { last_power_ = power; }
 
@@ -131,7 +127,7 @@ class HostRecord {
     archive("woke_at", self.woke_at_)("tried", self.tried_)("woke", self.woke_);
     archive("sleeps", self.sleeps_)("last", self.last_)("took", self.took_);
     archive("methods", self.methods_)("maintenance", self.maintenance_);
-    archive("maintenance_until", self.maintenance_until_)("used_until", self.used_until_);
+    archive("maintenance_until", self.maintenance_until_);
     archive("machine", self.machine_)("boot", self.boot_)("last_power", self.last_power_);
     archive("duties", self.duties_)("sleep_mode", self.mode_)("sleep_took", self.sleep_took_);
     archive("slept_at", self.slept_at_)("alarm_works", self.alarm_works_);
@@ -151,7 +147,7 @@ class HostRecord {
   // These fields are none until they are set.
   std::optional<bool> maintenance_, alarm_works_, dead_;
   std::optional<LastPower> last_power_;
-  std::optional<reactor::Instant> used_until_, maintenance_until_;
+  std::optional<reactor::Instant> maintenance_until_;
   std::optional<std::string> machine_, duties_;
   std::optional<BootId> boot_;
   std::optional<ports::SleepMode> mode_;

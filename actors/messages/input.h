@@ -6,6 +6,7 @@
 
 #include "actors/history/history.h"
 #include "actors/messages/host_record.h"
+#include "actors/messages/inhibitors.h"
 #include "actors/messages/repair_plan.h"
 #include "actors/ports/agent_commands.h"
 #include "actors/ports/cloud.h"
@@ -265,12 +266,17 @@ struct HostWanted {
   static void fields(auto& archive, auto& self) { archive("host", self.host); }
 };
 
-/// An operator pauses nemuri, or ends the pause.
-struct PauseAsked {
-  static constexpr auto kKind = "pause_asked"sv;
-  bool on = true;
-  std::optional<reactor::Instant> until;  ///< none: until an operator ends it
-  static void fields(auto& archive, auto& self) { archive("on", self.on)("until", self.until); }
+/// Somebody takes an inhibitor, or renews it.
+struct InhibitAsked {
+  static constexpr auto kKind = "inhibit_asked"sv;
+  Inhibitor inhibitor{};
+  static void fields(auto& archive, auto& self) { archive("inhibitor", self.inhibitor); }
+};
+
+struct InhibitEnded {
+  static constexpr auto kKind = "inhibit_ended"sv;
+  InhibitorId id{};
+  static void fields(auto& archive, auto& self) { archive("id", self.id); }
 };
 
 /// An operator moves a VM.
@@ -344,21 +350,22 @@ using HostRecords = std::map<HostId, SavedHost>;
 using Holds = std::map<VmId, reactor::Instant>;
 
 /// This controller leads, and this is the content of the store. A reconciler gets `records`,
-/// `pause`, `histories` and `repair` only once. After an interruption its own are the newest, and
-/// it saves them again.
+/// `inhibitors`, `histories` and `repair` only once. After an interruption its own are the newest,
+/// and it saves them again.
 struct Leading {
   static constexpr auto kKind = "leading"sv;
   std::int64_t epoch = 0;
   HostRecords records{};
   std::vector<ports::SavedMigration> moves{};
   std::vector<VmId> snapshots{};  ///< the VMs that have saved snapshots
-  std::optional<PauseAsked> pause{};
+  std::vector<Inhibitor> inhibitors{};
   LoadHistories histories{};
   std::optional<Holds> holds{};
   std::optional<SavedRepair> repair{};
   static void fields(auto& archive, auto& self) {
     archive("epoch", self.epoch)("records", self.records)("moves", self.moves);
-    archive("snapshots", self.snapshots)("pause", self.pause)("histories", self.histories);
+    archive("snapshots", self.snapshots)("inhibitors", self.inhibitors)("histories",
+                                                                        self.histories);
     archive("holds", self.holds)("repair", self.repair);
   }
 };
@@ -417,10 +424,11 @@ using Input =
                  input::Searched, input::Inspected, input::DefinitionDone, input::MigrateDone,
                  input::ResumeDone, input::ActDone, input::CommandSent, input::WakeDone,
                  input::PowerDone, input::WakeTestAsked, input::MaintenanceAsked, input::HostWanted,
-                 input::HostReleased, input::PauseAsked, input::MoveAsked, input::CreateAsked,
-                 input::StartAsked, input::StopAsked, input::AlertDone, input::Leading,
-                 input::NotLeading, input::NewSettings, input::Ticked, input::SnapshotsSaved,
-                 input::SnapshotsRestored, input::ClockSet, input::Calibrated, input::RepairAsked,
-                 input::RepairCallDone, input::CloudRead, input::CordonDone, input::StandbyChanged>;
+                 input::HostReleased, input::InhibitAsked, input::InhibitEnded, input::MoveAsked,
+                 input::CreateAsked, input::StartAsked, input::StopAsked, input::AlertDone,
+                 input::Leading, input::NotLeading, input::NewSettings, input::Ticked,
+                 input::SnapshotsSaved, input::SnapshotsRestored, input::ClockSet,
+                 input::Calibrated, input::RepairAsked, input::RepairCallDone, input::CloudRead,
+                 input::CordonDone, input::StandbyChanged>;
 
 }  // namespace actors

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "actors/pool/blockers.h"
+#include "actors/pool/inhibited.h"
 
 namespace actors {
 
@@ -127,7 +128,8 @@ VmView& ClusterView::vm(const VmId& id) {
                           .cpu = awake ? host->load.demand(id) : CpuDemand{},
                           .memory = pool_.memory_of(id),
                           .migration_takes = pool_.speed.time_for(pool_.memory_to_copy(id)),
-                          .movable = awake && !known.actor.fixed(now_) && !why_pinned(pool_, id),
+                          .movable = awake && !known.actor.fixed(now_) && !why_pinned(pool_, id) &&
+                                     !keeps_in_place(pool_, id, Motive::overload),
                           .from = view,
                           .host = view};
 }

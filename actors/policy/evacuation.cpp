@@ -4,6 +4,7 @@
 
 #include "actors/base/text.h"
 #include "actors/pool/blockers.h"
+#include "actors/pool/inhibited.h"
 
 namespace actors {
 
@@ -63,11 +64,13 @@ std::vector<Stay> useless_drains(const ClusterView& cluster) {
   const Pool& pool = cluster.pool();
   const std::set<VmId>& unmanaged = pool.in_state(VmState::unmanaged);
   std::vector<Stay> out;
-  if (!cluster.scope().room_changed || unmanaged.empty()) return out;
+  if (!cluster.scope().room_changed || (unmanaged.empty() && pool.inhibitors.all().empty()))
+    return out;
   for (const VmId& vm : queued_to_leave(cluster)) {
     const Host& host = pool.hosts.at(pool.vms.at(vm).actor.host());
-    const auto stays = std::ranges::find_if(
-        host.use.residents, [&](const VmId& other) { return unmanaged.contains(other); });
+    const auto stays = std::ranges::find_if(host.use.residents, [&](const VmId& other) {
+      return unmanaged.contains(other) || keeps_in_place(pool, other, Motive::drain);
+    });
     if (stays == host.use.residents.end() || !leaves_only_to_save(pool, vm, host)) continue;
     out.push_back({vm,
                    {.code = ReasonCode::drain_useless,

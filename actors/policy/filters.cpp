@@ -4,6 +4,7 @@
 
 #include "actors/policy/cloud_limits.h"
 #include "actors/pool/blockers.h"
+#include "actors/pool/inhibited.h"
 
 namespace actors {
 
@@ -33,6 +34,11 @@ Verdict source(const Placement& it) {
 
 Verdict doubt(const Placement& it) {
   return why_in_doubt(it.pool, it.target.name());
+}
+
+Verdict inhibitors(const Placement& it) {
+  const Inhibitor* one = it.new_vm ? nullptr : keeps_out(it.pool, it.target);
+  return one ? Verdict{one->reason()} : std::nullopt;
 }
 
 const Planned& planned_by(const Placement& it) {
@@ -66,7 +72,8 @@ Verdict rejections(const Placement& it) {
   return no ? Verdict{refusal(it, ReasonCode::target_rejected, no->why)} : std::nullopt;
 }
 
-constexpr std::array kFilters{usable, room, source, doubt, cloud, rules, capabilities, rejections};
+constexpr std::array kFilters{usable, room,  source,       doubt,     inhibitors,
+                              cloud,  rules, capabilities, rejections};
 
 }  // namespace
 

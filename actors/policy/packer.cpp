@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "actors/base/text.h"
+#include "actors/pool/inhibited.h"
 
 namespace actors {
 
@@ -36,7 +37,7 @@ void Packer::undo(const Mark& mark) {
 // Only groups whose VMs may all move.
 std::vector<Packer::Group> Packer::groups_on(const HostView& host, Motive motive) {
   const auto may_move = [&](const VmView* vm) {
-    return vm->movable && !(saves_power(motive) && vm->vm->attachments.console_open);
+    return vm->movable && !(saves_power(motive) && keeps_in_place(cluster_.pool(), vm->id, motive));
   };
   std::vector<Group> out;
   std::set<const VmView*> partners;

@@ -4,6 +4,7 @@
 #include <array>
 
 #include "actors/pool/blockers.h"
+#include "actors/pool/inhibited.h"
 
 namespace actors {
 
@@ -83,7 +84,8 @@ class Planner {
     for (std::size_t i = 0; i < by_use.size(); ++i) {
       const auto& [use, vm] = by_use[i];
       if (i > 0 && -use < relief) break;
-      if (!pool_.vms.at(vm).actor.fixed(now_)) out.push_back(vm);
+      if (!pool_.vms.at(vm).actor.fixed(now_) && !keeps_in_place(pool_, vm, Motive::overload))
+        out.push_back(vm);
     }
     return out;
   }

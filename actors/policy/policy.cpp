@@ -35,8 +35,7 @@ std::vector<std::string_view> policy_names() {
 Terms Policy::terms(const Pool& pool, const Host& host) const {
   const Settings& settings = pool.settings;
   const Kib ram = host.actor.info() ? host.actor.info()->memory : Kib{};
-  const Duration manual_hold = host.actor.in_maintenance() ? Duration{} : settings.hold_manual;
-  return {.stay = {.hold = settings.hold_default, .manual_hold = manual_hold},
+  return {.stay = {.hold = settings.hold_default},
           .admission = {
               .tickets = settings.tickets,
               .queue_limit = 1'000,

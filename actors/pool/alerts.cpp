@@ -6,6 +6,7 @@
 
 #include "actors/base/json_text.h"
 #include "actors/base/text.h"
+#include "actors/pool/inhibited.h"
 #include "actors/pool/pool.h"
 
 namespace actors {
@@ -19,6 +20,7 @@ constexpr Duration kStorageIsLate{120'000};  // after a power cut, the first sta
 constexpr Duration kPeerIsLate{600'000};     // longer than a reboot of its machine
 constexpr Duration kVmsAreSilent{30'000};    // longer than a restart of libvirtd or the agent
 constexpr Duration kNoVmLeaves{1'200'000};   // a target's boot, and then 100 GiB at 1 Gbit/s
+constexpr Duration kLongUse{6 * 3'600'000}, kLongFreeze{300'000};  // a frozen guest cannot write
 constexpr std::int64_t kFailuresInARow = 3;
 constexpr Duration kRetriesEnd{7'200'000};  // far longer than a VM's cool-down
 
@@ -110,6 +112,22 @@ void Alerts::watch(Instant now, const Host& host, bool leads) {
                       kNoVmLeaves);
   else
     over(AlertKind::maintenance_stuck, residents > 0 ? "its maintenance has ended" : "it is empty");
+}
+
+void Alerts::watch_inhibitors(Instant now, const Pool& pool) {
+  std::set<std::string> lasting;
+  for (const Inhibitor& one : pool.inhibitors.all()) {
+    const bool frozen = one.id.name == name_of(ports::UseKind::freeze);
+    if (one.holder == Holder::person || !one.wakes() ||
+        now - one.since < (frozen ? kLongFreeze : kLongUse))
+      continue;
+    const Change subject = about_subject(pool, one, {.code = inhibited_long, .detail = one.why});
+    if (lasting.insert(subject.id).second) raise(AlertKind::in_use, subject, one.since, now);
+  }
+  for (const Open& one : open_)
+    if (one.alert.kind == AlertKind::in_use && !lasting.contains(one.alert.id))
+      clear(AlertKind::in_use, one.alert.id,
+            {.code = trouble_over, .detail = "nemuri no longer waits"});
 }
 
 // The wait begins again when the reason changes, for example because a VM has left.

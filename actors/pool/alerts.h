@@ -13,6 +13,7 @@
 namespace actors {
 
 struct Host;
+struct Pool;
 
 class Alerts {
  public:
@@ -22,6 +23,8 @@ class Alerts {
   /// Begins or ends the alerts about trouble that lasts on this host. Without `leads`, Redis is
   /// gone, or another controller leads.
   void watch(reactor::Instant now, const Host& host, bool leads);
+  /// Begins or ends the alerts about a use or a command that lasts too long.
+  void watch_inhibitors(reactor::Instant now, const Pool& pool);
   /// The host was removed from conf.yaml: ends its alerts.
   void dropped(const HostId& host);
   /// Alerts that were sent, and have not ended.

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "actors/base/text.h"
+#include "actors/pool/inhibited.h"
 
 namespace actors {
 
@@ -92,12 +93,19 @@ std::optional<Reason> why_none_leaves(const Pool& pool, const HostId& host) {
   return Reason{.code = ReasonCode::source_away, .about = host.text};
 }
 
+std::optional<Reason> why_held(reactor::Instant now, const Pool& pool, const VmId& id) {
+  const VmActor& vm = pool.vms.at(id).actor;
+  const Inhibitor* inhibitor =
+      vm.state() == VmState::running ? keeps_in_place(pool, id, Motive::overload) : nullptr;
+  return inhibitor ? inhibitor->reason() : vm.waits(now);
+}
+
 std::optional<Reason> why_fixed(reactor::Instant now, const Pool& pool, const VmId& id) {
   const VmActor& vm = pool.vms.at(id).actor;
   if (auto why = why_none_leaves(pool, vm.host())) return why;
   if (!vm.target().text.empty() && vm.slot() != Slot::awaited)
     return Reason{.code = ReasonCode::moves_to, .about = vm.target().text};
-  if (auto why = vm.waits(now)) return why;
+  if (auto why = why_held(now, pool, id)) return why;
   if (auto why = vm.fixed(now)) return why;
   return why_pinned(pool, id);
 }
@@ -111,6 +119,14 @@ std::optional<Reason> why_may_be_on(const Host& host) {
                 .detail = host.actor.in_maintenance() ? "is in maintenance, and " : ""};
 }
 
+std::string why_stays_away(const Host& host) {
+  const HostActor& actor = host.actor;
+  if (actor.answers() || (is_usable(actor.state()) && !actor.in_maintenance())) return {};
+  return host.name().text + " is " +
+         std::string{actor.in_maintenance() ? "in maintenance" : name_of(actor.state())} +
+         "; see nemuri explain " + host.name().text;
+}
+
 std::string why_awake(const Pool& pool, PoolState pool_state, const Host& host) {
   if (pool.settings.dry_run) return "this is a dry run";
   if (pool_state != PoolState::leading)
@@ -121,6 +137,7 @@ std::string why_awake(const Pool& pool, PoolState pool_state, const Host& host) 
   if (host.actor.in_maintenance()) return "it is in maintenance";
   if (const auto doubt = why_in_doubt(pool, host.name())) return to_text(*doubt);
   if (const auto& why = host.limits.why_never_sleeps()) return "it " + to_text(*why);
+  if (const Inhibitor* one = keeps_awake(pool, host)) return to_text(one->reason());
   if (host.use.moves > 0) return "needed by a migration";
   if (host.limits.allocated && host.use.residents.empty())
     return "the manager of the VMs has an allocation here";

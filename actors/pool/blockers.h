@@ -20,11 +20,17 @@ std::optional<Reason> why_must_stay(const Pool& pool, const VmId& vm);
 /// Returns a reason if the host is not awake. Its VMs cannot migrate then. So they must not hold
 /// admission tickets, because other VMs need these tickets and the room that they reserve.
 std::optional<Reason> why_none_leaves(const Pool& pool, const HostId& host);
+/// What the VM's actor waits for, or the inhibitor that keeps the VM in place.
+std::optional<Reason> why_held(reactor::Instant now, const Pool& pool, const VmId& id);
+
 /// Why the policy may not move the VM now. None: it may.
 std::optional<Reason> why_fixed(reactor::Instant now, const Pool& pool, const VmId& id);
 
 /// Returns a reason if the host counts as asleep, but may be on.
 std::optional<Reason> why_may_be_on(const Host& host);
+
+/// For people: why it is no use to wait for this host. Empty: it answers, or nemuri can wake it.
+std::string why_stays_away(const Host& host);
 
 /// Why nemuri cannot put the host to sleep now. Empty: it can, or the host sleeps.
 std::string why_awake(const Pool& pool, PoolState state, const Host& host);

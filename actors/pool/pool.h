@@ -260,6 +260,7 @@ struct Pool {
   std::optional<Repair> repair;
   std::map<HostId, CloudNode> cloud;  ///< only for the files cloud_*; all others use Host::limits
   Inventory inventory;
+  Inhibitors inhibitors;
   RuleGroups rules;  ///< see use() and regroup()
   History history;
   MigrationSpeed speed;
@@ -271,6 +272,7 @@ struct Pool {
     archive("restores", self.restores)("rules", self.rules)("repair", self.repair);
     archive("history", self.history)("speed", self.speed)("deferred", self.deferred);
     Inventory::fields(archive, self.inventory);
+    Inhibitors::fields(archive, self.inhibitors);
   }
 
   /// Returns the host with this name, or null if the pool does not have it.

@@ -122,13 +122,14 @@ struct HostInfo {
   /// VMs that libvirt would have started at this boot, and that have not run here since. An agent
   /// also writes an empty list, because Redis would keep the old one.
   std::optional<std::vector<VmId>> autostart{};
+  std::vector<VmUse> uses{};
   static void fields(auto& archive, auto& self) {
     archive("host", self.host)("boot", self.boot)("state", self.state)("revision", self.revision);
     archive("up_since_ms", self.up_since)("capacity_mcores", self.capacity);
     archive("cores", self.cores)("memory_kib", self.memory);
     archive("address", self.address)("migration_address", self.migration_address);
     archive("version", self.version)("epoch", self.epoch)("vms", self.vms);
-    archive("facts", self.facts)("autostart", self.autostart);
+    archive("facts", self.facts)("autostart", self.autostart)("uses", self.uses);
   }
 };
 
@@ -155,8 +156,8 @@ struct Reply {
   CommandId command;
   ReplyKind kind = ReplyKind::accepted;
   /// in_use: a domain runs, arrives or leaves on the host. not_now: libvirt does not answer, or the
-  /// host's duties have changed since its last info. person: somebody works at a terminal there.
-  /// too_late: a domain has arrived, but the host falls asleep anyway.
+  /// host's duties have changed since its last info. person: somebody works at a terminal, or has
+  /// an image open. too_late: a domain has arrived, but the host falls asleep anyway.
   RefusalKind refusal = RefusalKind::none;
   std::string detail;                  ///< why the agent refused, for people
   reactor::Duration slept{};           ///< in `resumed`: how long the host slept

@@ -118,11 +118,26 @@ struct Attachments {
   static constexpr std::size_t kMax = 8;   ///< of each list; the target check finds the others
   std::vector<std::string> backends{};     ///< see ResourceStatus::backend; sorted
   std::vector<ResourceStatus> blockers{};  ///< local resources, and files that were deleted
-  bool console_open = false;               ///< a VNC or SPICE client is connected
   friend bool operator==(const Attachments&, const Attachments&) = default;
   static void fields(auto& archive, auto& self) {
     archive("backends", self.backends)("blockers", self.blockers);
-    archive("console_open", self.console_open);
+  }
+};
+
+enum class UseKind { image, overlay, freeze, installer, console };
+constexpr auto names(UseKind) {
+  return std::array{"image"sv, "overlay"sv, "freeze"sv, "installer"sv, "console"sv};
+}
+
+/// Work that a migration or a sleep would break. An agent reports one of each kind for a VM.
+struct VmUse {
+  static constexpr std::size_t kMax = 512;  ///< of one host
+  std::optional<VmId> vm{};                 ///< none: the image belongs to no VM of this host
+  UseKind kind{};
+  std::string what{};  ///< for people: "cp has /srv/web1.qcow2 open"
+  friend auto operator<=>(const VmUse&, const VmUse&) = default;
+  static void fields(auto& archive, auto& self) {
+    archive("vm", self.vm)("use", self.kind)("what", self.what);
   }
 };
 
@@ -150,10 +165,10 @@ struct ProbeResult {
   std::string id{};
   std::vector<ResourceStatus> resources{};
   std::optional<std::string> unmovable{};  ///< for a VM: as in InventoryVm
-  bool console_open = false;               ///< for a VM: as in Attachments
+  std::vector<VmUse> uses{};               ///< for a VM
   static void fields(auto& archive, auto& self) {
     archive("id", self.id)("resources", self.resources)("unmovable", self.unmovable);
-    archive("console_open", self.console_open);
+    archive("uses", self.uses);
   }
 };
 

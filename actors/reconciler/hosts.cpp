@@ -1,6 +1,7 @@
 #include "actors/reconciler/hosts.h"
 
 #include "actors/pool/blockers.h"
+#include "actors/pool/inhibited.h"
 #include "reactor/invariant.h"
 
 namespace actors {
@@ -54,17 +55,18 @@ void Hosts::reconcile(Host& host) {
     return std::tuple{actor.state(), actor.in_maintenance(), actor.quarantined_until()};
   };
   const auto before = usable();
-  const Demand demand{Pool::needed_by(host),
-                      std::ssize(host.use.residents),
-                      !guard_.why_not_leading(),
-                      guard_.may_act(),
-                      host.reserve,
-                      !in_wake_test_,
-                      std::ssize(host.watched()),
-                      !host.limits.may_get_vms};
+  Demand demand{Pool::needed_by(host),
+                std::ssize(host.use.residents),
+                !guard_.why_not_leading(),
+                guard_.may_act(),
+                host.reserve,
+                !in_wake_test_,
+                std::ssize(host.watched()),
+                !host.limits.may_get_vms};
+  if (const Inhibitor* one = keeps_awake(pool_, host)) demand.inhibited = one->reason();
   context_.queue.set_deadline(host, actor.reconcile(turn(), host.load, demand));
   if (std::get<HostState>(before) != actor.state() && actor.state() == HostState::suspending)
-    INVARIANT(Pool::needed_by(host) == 0 && guard_.may_act());
+    INVARIANT(Pool::needed_by(host) == 0 && guard_.may_act() && !demand.inhibited);
   if (usable() != before) context_.touch_use(host);
   if (actor.must_save(context_.now)) actor.save(turn(), pool_.inventory.saved(host.name()));
   guard_.count(host);

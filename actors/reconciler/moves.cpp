@@ -6,6 +6,7 @@
 #include "actors/policy/evacuation.h"
 #include "actors/policy/rules.h"
 #include "actors/pool/blockers.h"
+#include "actors/pool/inhibited.h"
 
 namespace actors {
 
@@ -167,8 +168,7 @@ void Moves::follow(const Move& move) {
   if (vm->second.actor.fixed(context_.now) || vm->second.actor.host() == move.to) return;
   const bool asked = vm->second.actor.state() == VmState::pending;
   auto why = why_none_leaves(pool_, vm->second.actor.host());
-  if (!why && saves_power(move.motive) && vm->second.attachments.console_open)
-    why = Reason{.code = console_open};
+  if (const Inhibitor* one = keeps_in_place(pool_, move.vm, move.motive)) why = one->reason();
   if (!why) why = budget_.spent(context_.now, pool_);
   if (!why && !asked)
     why =
@@ -264,6 +264,8 @@ void Moves::start_or_refuse(const VmId& id) {
   const VmActor& vm = pool_.vms.at(id).actor;
   if (auto why = why_not({pool_, pool_.hosts.at(vm.target()), id, Partners::follow, Asker::holder}))
     return vms_.tell(id, Refused{*std::move(why)});
+  if (const Inhibitor* one = keeps_in_place(pool_, id, vm.motive()))
+    return vms_.tell(id, Refused{one->reason()});
   if (const auto mode = checks_.check(id)) start(id, *mode);
 }
 

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "actors/pool/inhibited.h"
+
 namespace actors {
 
 using enum ReasonCode;
@@ -24,23 +26,13 @@ Presence presence_of(const HostActor& host) {
 PoolState PoolGuard::state() const {
   if (why_not_leading_) return PoolState::not_leading;
   if (held_ || outside_hold_) return PoolState::held;
-  return paused_ ? PoolState::paused : PoolState::leading;
+  return pauses(context_.pool) ? PoolState::paused : PoolState::leading;
 }
 
 std::optional<Reason> PoolGuard::why_held() const {
   if (outside_hold_) return outside_hold_;
-  if (held_ || !paused_) return held_;
-  return Reason{.code = pause_begun, .clears_at = paused_until_};
-}
-
-void PoolGuard::take(const input::PauseAsked& event) {
-  if (event.on == paused_ && event.until == paused_until_) return;
-  const PoolState from = state();
-  paused_ = event.on;
-  paused_until_ = event.until;
-  context_.ask(effect::SavePause{paused_, paused_until_});
-  say(from, paused_ ? *why_held() : Reason{.code = pause_over});
-  context_.touch_all();
+  const Inhibitor* pause = pauses(context_.pool);
+  return held_ || !pause ? held_ : pause->reason();
 }
 
 void PoolGuard::take(const input::StandbyChanged& event) {
@@ -63,11 +55,6 @@ void PoolGuard::release(Reason why) {
   context_.touch_all();
 }
 
-void PoolGuard::end_pause() {
-  if (paused_ && paused_until_ && context_.now >= *paused_until_)
-    take(input::PauseAsked{false, {}});
-}
-
 void PoolGuard::say(PoolState from, Reason reason) {
   context_.report_pool(std::move(reason), name_of(state())).from = name_of(from);
 }
@@ -76,12 +63,6 @@ void PoolGuard::take(const input::Leading& event) {
   context_.epoch = std::max(context_.epoch, event.epoch);
   const PoolState from = state();
   why_not_leading_.reset();
-  if (event.pause && !paused_) {
-    paused_ = event.pause->on;
-    paused_until_ = event.pause->until;
-  } else {
-    context_.ask(effect::SavePause{paused_, paused_until_});
-  }
   if (!led_since_) led_since_ = context_.now;
   context_.leads_since = context_.now;
   say(from, {.code = leading_pool, .values = {event.epoch}});

@@ -24,11 +24,9 @@ class PoolGuard {
   std::optional<Reason> why_held() const;
   /// The pool's state. nemuri starts new actions only in the state `leading`.
   PoolState state() const;
-  input::PauseAsked pause() const { return {paused_, paused_until_}; }
 
   void take(const input::Leading& event);
   void take(const input::NotLeading& event);
-  void take(const input::PauseAsked& event);
   void take(const input::StandbyChanged& event);
   /// Holds the pool for a cause that the guard does not watch itself.
   void hold(Reason why);
@@ -38,18 +36,16 @@ class PoolGuard {
   /// Call this when a host may have changed, and before it is `removed`.
   void count(Host& host, bool removed = false);
 
-  // Call the next three in each turn.
+  // Call the next two in each turn.
   /// After a start, lets nemuri act once it has met all hosts, or has waited long enough.
   void wait_for_hosts();
   /// Stops all moves while too many hosts are unreachable, and allows them again afterwards.
   void count_unreachable();
-  /// Ends an operator's pause when its time is over.
-  void end_pause();
 
   static void fields(auto& archive, auto& self) {
     archive("not_leading", self.why_not_leading_)("synced", self.synced_);
-    archive("led_since", self.led_since_)("held", self.held_)("paused", self.paused_);
-    archive("paused_until", self.paused_until_)("unmet", self.unmet_);
+    archive("led_since", self.led_since_)("held", self.held_);
+    archive("unmet", self.unmet_);
     archive("outside_hold", self.outside_hold_);
   }
 
@@ -63,8 +59,6 @@ class PoolGuard {
   std::optional<reactor::Instant> led_since_;  ///< when this controller first led
   std::optional<Reason> held_;
   std::optional<Reason> outside_hold_;
-  bool paused_ = false;
-  std::optional<reactor::Instant> paused_until_;  ///< none: until an operator ends it
   std::set<HostId> unmet_;
   std::map<Presence, std::int64_t> hosts_;  ///< derived
 };

@@ -41,8 +41,9 @@ void Reconciler::route(const auto& input) {
     static_assert((Takes<decltype(parts), decltype(input)> || ...), "no part takes this input");
     (give(parts, input), ...);
   };
-  offer(guard_, cloud_, hosts_, migrations_, commands_, discovery_, inspector_, checks_, recorder_,
-        moves_, restorer_, repairs_);
+  if constexpr (std::same_as<decltype(input), const input::Leading&>) inhibitions_.load(input);
+  offer(guard_, cloud_, hosts_, inhibitions_, migrations_, commands_, discovery_, inspector_,
+        checks_, recorder_, moves_, restorer_, repairs_);
 }
 
 void Reconciler::route(const input::NewSettings& input) {
@@ -50,6 +51,7 @@ void Reconciler::route(const input::NewSettings& input) {
   moves_.use_policy();
   context_.report_pool({.code = settings_read, .detail = input.difference});
   hosts_.configure(input.records);
+  inhibitions_.configure();
   cloud_.configure();
 }
 
@@ -80,6 +82,8 @@ void Reconciler::reconcile(bool changed) {
   for (const HostId& host : hosts_.drop_removed())
     alerts_.dropped(host);
   if (ticked_) {
+    inhibitions_.tick();
+    alerts_.watch_inhibitors(context_.now, context_.pool);
     cloud_.tick();
     migrations_.tick();
     restorer_.tick();
@@ -92,7 +96,6 @@ void Reconciler::reconcile(bool changed) {
   moves_.set_terms();
   vms_.measure_hosts();
   guard_.wait_for_hosts();
-  guard_.end_pause();
   if (guard_.may_act()) moves_.plan();
   if (guard_.may_act()) moves_.start_ready(ticked_);
   moves_.choose_reserve();
@@ -101,6 +104,7 @@ void Reconciler::reconcile(bool changed) {
     reconcile(*host);
   if (ticked_) checks_.end_tick();
   guard_.count_unreachable();
+  inhibitions_.save();
 }
 
 void Reconciler::reconcile(Host& host) {

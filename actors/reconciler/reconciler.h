@@ -11,6 +11,7 @@
 #include "actors/reconciler/cloud_nodes.h"
 #include "actors/reconciler/discovery.h"
 #include "actors/reconciler/hosts.h"
+#include "actors/reconciler/inhibitions.h"
 #include "actors/reconciler/moves.h"
 #include "actors/reconciler/recorder.h"
 #include "actors/reconciler/repairs.h"
@@ -35,7 +36,8 @@ class Reconciler {
   /// The pool's state. It is `not_leading` if Redis is gone or another controller leads.
   PoolState pool_state() const { return guard_.state(); }
   std::optional<Reason> why_held() const { return guard_.why_held(); }
-  input::PauseAsked pause() const { return guard_.pause(); }
+  /// False while a new controller still waits for hosts to show their VMs.
+  bool synced() const { return guard_.synced(); }
   const CloudNodes& cloud() const { return cloud_; }
   const Alerts& alerts() const { return alerts_; }
 
@@ -60,6 +62,7 @@ class Reconciler {
   PoolGuard guard_{context_};
   CloudNodes cloud_{context_, guard_};
   Vms vms_{context_};
+  Inhibitions inhibitions_{context_, guard_, vms_};
   VmCommands commands_{context_, vms_};
   Inspector inspector_{context_, vms_};
   Migrations migrations_{context_, vms_, inspector_};

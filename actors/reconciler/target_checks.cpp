@@ -16,11 +16,6 @@ constexpr Duration kProbeAgain{500};
 std::optional<ports::MigrationMode> TargetChecks::check(const VmId& vm) {
   const VmActor& actor = pool_.vms.at(vm).actor;
   Check& check = find_or_begin(vm, actor.target());
-  if (check.at_source && check.at_source->console_open && saves_power(actor.motive())) {
-    pool_.vms.at(vm).attachments.console_open = true;  // until the next host info
-    vms_.tell(vm, Refused{{.code = console_open}});
-    return std::nullopt;
-  }
   const auto verdict = advance(check);
   if (!verdict) return std::nullopt;
   if (verdict->no) {

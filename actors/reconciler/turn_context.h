@@ -23,7 +23,7 @@ struct TurnContext {
   reactor::Instant now{};
   Turn out;
 
-  HostContext host_context() { return {now, pool.settings, epoch, out}; }
+  HostContext host_context() { return {now, pool.settings, epoch, out, pool.inhibitors}; }
 
   // These queue a changed host. Use touch_use() if its room for VMs may have changed.
   void touch(Host& host) { queue.add(host); }

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "actors/pool/blockers.h"
+#include "actors/pool/inhibited.h"
 
 namespace actors {
 
@@ -24,7 +25,8 @@ void Vms::measure_vms(const Host& host) {
     if (vm.unnamed == kMaxUnnamed)
       context_.report(id, host.name(), {ReasonCode::not_in_samples, {}, host.name().text});
     const HostId target = vm.actor.target();
-    const Measure load{host.load.average(id, pool_.settings), vm.vcpus};
+    const Measure load{host.load.average(id, pool_.settings), vm.vcpus,
+                       keeps_in_place(pool_, id, Motive::idle) != nullptr};
     if (const auto change = vm.actor.on(context_.now, pool_.settings, load))
       changed(id, vm, target, change);
   }
@@ -52,7 +54,16 @@ void Vms::changed(const VmId& id, const Vm& known, const HostId& target,
     }
     withdraw(host, id);
   }
+  if (from == VmState::moving && !gone && vm.host() != host) renew_grace(id, vm);
   if (gone) pool_.forget(id);
+}
+
+// A grace is about the place that a person has chosen.
+void Vms::renew_grace(const VmId& id, const VmActor& vm) {
+  pool_.inhibitors.erase({id, {}, kGraceName});
+  if (vm.motive() == Motive::asked)
+    pool_.inhibitors.give_grace({id}, "`nemuri migrate` has put it here", context_.now,
+                                context_.now + pool_.settings.hold_manual);
 }
 
 // Tells the admission if the VM no longer comes. If a VM is about to leave an overloaded host, the

@@ -23,6 +23,7 @@ class Vms {
  private:
   void changed(const VmId& id, const Vm& known, const HostId& target,
                const std::optional<VmChanged>& change);
+  void renew_grace(const VmId& id, const VmActor& vm);
   void left_state(const VmId& id, VmState from, const HostId& target);
   void withdraw(const HostId& target, const VmId& vm);
   void restart_window(Host& host);

@@ -6,6 +6,7 @@
 #include "actors/policy/cluster_view.h"
 #include "actors/policy/filters.h"
 #include "actors/pool/blockers.h"
+#include "actors/pool/inhibited.h"
 #include "actors/pool/vm_lookup.h"
 #include "actors/views/status.h"
 
@@ -56,7 +57,8 @@ class Explainer {
       say("now", "somebody migrates it from " + ends->source.text + " to " + ends->target.text);
     else if (const auto why = why_fixed(now_, pool_, id))
       say("now", *why);
-    if (vm.attachments.console_open) say("now", Reason{.code = ReasonCode::console_open});
+    else if (const Inhibitor* one = keeps_in_place(pool_, id, Motive::drain))
+      say("now", one->reason());
     if (vm.last_error) say("earlier", *vm.last_error);
     if (vm.requirements) say_labels(id, vm.requirements->labels);
     for (const Host* host : pool_.in_order())
@@ -70,6 +72,8 @@ class Explainer {
     const auto waits = why_not_yet(pool_, vm);
     const std::string why = why_not_start(pool_, vm);
     if (waits) say("now", *waits);
+    for (const Inhibitor& one : pool_.inhibitors.of(vm.id))
+      if (one.wakes()) say("now", one.reason());
     if (!why.empty()) say(vm.host.text, "cannot start it now: " + why);
     if (!waits && why.empty())
       say(vm.host.text, "defines it; type `nemuri start " + vm_word(vm.name, vm.id) + "`");
@@ -137,7 +141,7 @@ class Explainer {
 
   Why why_stays(const VmId& vm) const {
     if (auto why = why_fixed(now_, pool_, vm)) return *std::move(why);
-    if (pool_.vms.at(vm).attachments.console_open) return Reason{.code = ReasonCode::console_open};
+    if (const Inhibitor* one = keeps_in_place(pool_, vm, Motive::drain)) return one->reason();
     if (const HostView* to = cluster_.place(cluster_.vm(vm), Partners::follow))
       return (to->is_in_use() ? "has a place on " : "has a place only on an empty host: ") +
              to->host->name().text;

@@ -2,6 +2,7 @@
 
 #include "actors/base/text.h"
 #include "actors/pool/blockers.h"
+#include "actors/pool/inhibited.h"
 #include "actors/pool/migration_facts.h"
 #include "actors/pool/vm_lookup.h"
 
@@ -82,6 +83,7 @@ std::optional<Wait> host_waits(Instant now, const Pool& pool, const Host& host) 
   if (const auto until = actor.quarantined_until())
     return wait_of(now, {.code = ReasonCode::host_quarantined, .clears_at = until});
   if (const auto& why = host.limits.why_never_sleeps()) return wait_of(now, *why);
+  if (const Inhibitor* one = keeps_awake(pool, host)) return wait_of(now, one->reason());
   if (const auto why = actor.left_awake(now, pool.settings.power)) return wait_of(now, *why);
   if (const auto& why = actor.connection().rejected ? actor.connection().rejected : host.said)
     return Wait{to_text(*why), why->code};
@@ -130,7 +132,7 @@ std::optional<Wait> vm_waits(Instant now, const Reconciler& reconciler, const Vm
   const auto target = pool.hosts.find(vm.actor.target());
   if (target != pool.hosts.end() && target->second.actor.state() != HostState::awake)
     return wait_of(now, {.code = ReasonCode::awaits_host, .about = target->first.text});
-  if (const auto reason = vm.actor.waits(now)) return wait_of(now, *reason);
+  if (const auto reason = why_held(now, pool, id)) return wait_of(now, *reason);
   if (host.in_maintenance() && vm.last_error) return Wait{*vm.last_error};
   return std::nullopt;
 }
@@ -143,10 +145,11 @@ void add_deferred_move(const Pool& pool, api::VmStatus& vm) {
   }
 }
 
-// A hold is normal, and so is a VM that its owner has excluded.
+// A hold is normal, and so is a VM that its owner has excluded. Inhibitors have their own list.
 bool is_notable(const api::VmStatus& vm) {
   using enum ReasonCode;
-  constexpr std::array kNormal{held, held_manually, held_to_measure, held_by_predecessor, excluded};
+  constexpr std::array kNormal{held,     held_manually, held_to_measure, held_by_predecessor,
+                               excluded, inhibited,     in_use};
   return vm.target || vm.also_on || vm.state == VmState::pending ||
          vm.cpu_wait >= api::kNotableCpuWait ||
          (vm.waits && std::ranges::count(kNormal, vm.waits->code) == 0);
@@ -197,6 +200,12 @@ api::InactiveVmStatus inactive_status(Instant now, const Pool& pool, const Inact
   else
     out.start = "nemuri start " + (vm.defined->named ? vm_word(vm.name, vm.id) : vm.id.text());
   return out;
+}
+
+api::InhibitorStatus inhibitor_status(Instant now, const Pool& pool, const Inhibitor& one) {
+  const Change subject = about_subject(pool, one, one.reason());
+  return {one.id.name, subject.kind, subject.name,    one.what,
+          one.holder,  one.why,      now - one.since, time_left(now, subject.reason.clears_at)};
 }
 
 // No host defines the VM of `nemuri create` before it starts.
@@ -272,6 +281,8 @@ api::Status status_of(Instant now, const Reconciler& reconciler) {
     out.shut_off.push_back(inactive_status(now, pool, vm));
   add_new_vms(now, pool, out.shut_off);
   out.migrations = migrations_of(now, pool);
+  for (const Inhibitor& one : pool.inhibitors.all())
+    if (one.what != Inhibit::nothing) out.inhibitors.push_back(inhibitor_status(now, pool, one));
   for (const Alert& alert : reconciler.alerts().open())
     out.alerts.push_back(
         {alert.kind, alert.name, alert.host, now - alert.since, to_text(alert.reason)});

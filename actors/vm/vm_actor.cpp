@@ -65,10 +65,7 @@ std::optional<VmChanged> VmActor::on(Instant now, const Settings& settings, cons
 
 // Remembers these events in every state, so that none is lost when the state changes.
 void VmActor::note(const Context& context) {
-  if (const auto* terms = context.get<StayTerms>()) {
-    terms_ = *terms;
-    manual_until_ = std::min(manual_until_, context.now + terms_.manual_hold);
-  }
+  if (const auto* terms = context.get<StayTerms>()) terms_ = *terms;
   if (const auto* no = context.get<Refused>(); no && no->why.code == not_stopped) stop_until_ = {};
   if (const auto* measure = context.get<Measure>()) {
     average_ = measure->average;
@@ -178,7 +175,7 @@ VmActor::Next VmActor::on_running(Context& context) {
   }
   const auto limit = threshold();
   if (!context.get<Measure>() || !average_ || !limit || average_->count >= *limit) return {};
-  if (context.now < std::max(retry_at_, free_at())) return {};
+  if (context.now < std::max(retry_at_, free_at()) || context.get<Measure>()->inhibited) return {};
   motive_ = Motive::idle;
   return Step{pending,
               {.code = below_return_threshold,
@@ -214,7 +211,7 @@ VmActor::Step VmActor::granted(const Granted& event) {
 VmActor::Next VmActor::refused(const Context& context, const Refused& event) {
   retry_at_ = context.now + kReturnRetry;
   if (event.why.code == ticket_expired) avoid_target();
-  if (state_ != pending || motive_ != Motive::idle) return Step{running, event.why};
+  if (state_ != pending || motive_ != Motive::idle || event.final) return Step{running, event.why};
   target_ = {};
   if (std::exchange(refused_, event.why.code) == event.why.code) return {};
   return Step{pending, event.why};
@@ -270,7 +267,6 @@ VmActor::Step VmActor::came(const Context& context, const CameTo& event) {
   cool_until_ = {};
   average_.reset();
   hold(context);
-  if (motive_ == Motive::asked) manual_until_ = context.now + terms_.manual_hold;
   if (saves_power(motive_) || motive_ == Motive::evacuation)
     flapping_.came_back(context.now, settings);
   if (motive_ == Motive::overload && flapping_.too_often(context.now, settings))
@@ -308,12 +304,10 @@ void VmActor::extend_hold(Instant until, ReasonCode cause) {
 void VmActor::hold(const Context& context, ReasonCode cause) {
   hold_cause_ = cause;
   hold_until_ = context.now + terms_.hold;
-  manual_until_ = {};
 }
 
 std::optional<Reason> VmActor::why_held(Instant now) const {
-  if (now >= std::max(hold_until_, manual_until_)) return std::nullopt;
-  if (manual_until_ > hold_until_) return Reason{.code = held_manually, .clears_at = manual_until_};
+  if (now >= hold_until_) return std::nullopt;
   return Reason{.code = hold_cause_, .clears_at = hold_until_};
 }
 

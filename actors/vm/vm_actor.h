@@ -18,10 +18,8 @@ struct StayTerms {
   Duration hold{};  ///< the policy does not move a VM for this long after it came
   /// A VM asks to leave when its load is below this share of its vCPUs. None: it never asks.
   std::optional<std::int64_t> leave_below_pct{};
-  Duration manual_hold{};  ///< the hold after `nemuri migrate`; a shorter one applies at once
   static void fields(auto& archive, auto& self) {
     archive("hold_ms", self.hold)("leave_below_pct", self.leave_below_pct);
-    archive("manual_hold_ms", self.manual_hold);
   }
   friend bool operator==(const StayTerms&, const StayTerms&) = default;
 };
@@ -39,6 +37,7 @@ struct Movable {  ///< says whether the VM can move (no `why_not`: it can); may 
 struct Measure {                  ///< the VM's load; sent after new samples if listens() is true
   std::optional<Mcores> average;  ///< none: too few samples
   std::int64_t vcpus = 1;
+  bool inhibited = false;  ///< it must not ask to leave
 };
 struct Queued {  ///< the VM waits in the queue of this host
   HostId target;
@@ -52,6 +51,7 @@ struct Granted {  ///< the VM got a ticket from this host
 };
 struct Refused {  ///< the VM does not move now: no host has room, or it no longer has to
   Reason why;
+  bool final = false;  ///< a VM that asks by itself stops asking
 };
 struct Scheduled {  ///< the VM gets one of the pool's migration slots, or must wait for one
   std::optional<Reason> why_not;
@@ -130,9 +130,7 @@ class VmActor {
   /// Why the policy may not move the VM now; none: it may. `nemuri migrate` does not check this.
   std::optional<Reason> fixed(reactor::Instant now) const;
   /// When its holds, its cool-down and its time to shut down are all over.
-  reactor::Instant free_at() const {
-    return std::max({hold_until_, manual_until_, cool_until_, stop_until_});
-  }
+  reactor::Instant free_at() const { return std::max({hold_until_, cool_until_, stop_until_}); }
   /// What the VM waits for, and until when.
   std::optional<Reason> waits(reactor::Instant now) const;
   /// True if a migration to this host failed or never began, and the VM has not migrated since.
@@ -146,7 +144,7 @@ class VmActor {
     archive("vcpus", self.vcpus_)("hold_until", self.hold_until_)("cool_until", self.cool_until_);
     archive("retry_at", self.retry_at_)("failures", self.failures_)("unmovable", self.unmovable_);
     archive("stop_until", self.stop_until_)("listed", self.listed_)("refused", self.refused_);
-    archive("failed", self.failed_)("slot", self.slot_)("manual_until", self.manual_until_);
+    archive("failed", self.failed_)("slot", self.slot_);
     archive("hold_cause", self.hold_cause_);
     Flapping::fields(archive, self.flapping_);
   }
@@ -197,7 +195,6 @@ class VmActor {
   std::int64_t vcpus_ = 1;
   reactor::Instant hold_until_{};  ///< end of the hold after a move, or after being unmanaged
   ReasonCode hold_cause_ = ReasonCode::held;
-  reactor::Instant manual_until_{};  ///< end of the hold after `nemuri migrate`
   reactor::Instant cool_until_{};  ///< no migration before this, after a failure or while it flaps
   reactor::Instant stop_until_{};  ///< until then, its guest has time to shut down
   reactor::Instant retry_at_{};    ///< when the VM asks for a ticket again

@@ -61,6 +61,7 @@ bool good(const HostFacts& facts) {
 std::string fault_of(const HostInfo& info) {
   if (info.vms.size() > kMaxVms) return "vms: " + std::to_string(info.vms.size()) + " VMs";
   if (info.autostart && info.autostart->size() > kMaxVms) return "autostart: too many VMs";
+  if (info.uses.size() > VmUse::kMax) return "uses: too many";
   if (info.capacity.count < 1 || info.capacity.count > kMaxMcores)
     return "capacity_mcores: " + std::to_string(info.capacity.count);
   if (info.cores && (*info.cores < 1 || *info.cores > kMaxVcpus))

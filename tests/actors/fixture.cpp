@@ -70,8 +70,7 @@ struct World::Run final : drivers::sim::AgentOutlet {
     }
     void give(const HostId& host, const AgentCommand& command, Done<CommandId> answer) override {
       const HostQuirks& quirks = run.hosts[host];
-      if (command.probe && command.probe->vm && run.vms[*command.probe->vm].console_open)
-        run.with_console.insert(command.probe->id);
+      if (command.probe && command.probe->vm) run.probed[command.probe->id] = *command.probe->vm;
       if (command.kind != CommandKind::suspend || !quirks.refuses)
         return CheckedPorts::give(host, command, answer);
       const CommandId id{run.models->store().next_id().text};
@@ -92,14 +91,17 @@ struct World::Run final : drivers::sim::AgentOutlet {
     models->store().add(std::move(sample));
   }
   void reply(Reply reply) override {
-    if (reply.probe) reply.probe->console_open = with_console.contains(reply.probe->id);
+    if (reply.probe) add_use(probed[reply.probe->id], reply.probe->uses);
     models->store().reply(std::move(reply));
+  }
+  void add_use(const VmId& vm, std::vector<VmUse>& uses) {
+    if (const auto kind = vms[vm].use) uses.push_back({vm, *kind, "a test"});
   }
   void write(HostInfo info) override {
     info.facts->duties = hosts[info.host].duties;
     for (auto& one : info.vms) {
       one.unmovable = vms[one.vm].unmovable;
-      one.attachments.console_open = vms[one.vm].console_open;
+      add_use(one.vm, info.uses);
     }
     models->store().write(std::move(info));
   }
@@ -145,7 +147,7 @@ struct World::Run final : drivers::sim::AgentOutlet {
   drivers::sim::Scenario scenario;
   std::map<HostId, HostQuirks> hosts;
   std::map<VmId, VmQuirks> vms;
-  std::set<std::string> with_console;  ///< ids of probes
+  std::map<std::string, VmId> probed;  ///< by the id of the probe
   reactor::VirtualLoop loop;
   Relay relay;
   std::optional<drivers::sim::Models> models;

@@ -29,9 +29,9 @@ struct VmQuirks {
   std::optional<std::string> unmovable;
   std::string machine = "pc";
   std::vector<std::string> labels;
-  bool console_open = false;
-  bool hidden = false;  ///< from its host's samples
-  bool locked = false;  ///< the storage refuses the lock of its disk
+  std::optional<actors::ports::UseKind> use;  ///< as the agent of its host sees it
+  bool hidden = false;                        ///< from its host's samples
+  bool locked = false;                        ///< the storage refuses the lock of its disk
 };
 
 class World {
@@ -59,6 +59,11 @@ class World {
 
   // What operators and guests do.
   void give(actors::Input input);
+  void pause(std::optional<reactor::Instant> until = {}) {
+    give(actors::input::InhibitAsked{
+        {.id = {.name = actors::kPauseName}, .what = actors::Inhibit::pause, .until = until}});
+  }
+  void resume() { give(actors::input::InhibitEnded{{.name = actors::kPauseName}}); }
   void set(const actors::Settings& settings);
   /// Defines the VM on the host, and starts it.
   void add(Name vm, Name host, std::int64_t mcores = 50, std::int64_t gib = 2);

@@ -74,9 +74,11 @@ TEST_CASE("host: suspending: the order was lost, or it is up again at once: awak
 
   HostFixture up_again = suspending_host();
   up_again.on(kSuspendNotice);
-  CHECK(why(up_again.after(1s, Sampled{})) == ReasonCode::host_answered);
+  const HostOutcome woke = up_again.after(1s, Sampled{});
+  CHECK(why(woke) == ReasonCode::host_answered);
   CHECK(up_again.actor.state() == awake);
-  CHECK(up_again.actor.used_until() == up_again.now + up_again.settings.manual_grace);
+  CHECK(std::get<ManualUse>(woke.effects.at(0)).until ==
+        up_again.now + up_again.settings.manual_grace);
 }
 
 TEST_CASE("host: suspending: a VM came too late for the agent to stop: woken once it sleeps") {
@@ -97,7 +99,6 @@ TEST_CASE("host: suspending: an operator wants it on the way down: woken once it
   CHECK(life.on(kNobody).effects == std::vector<HostEffect>{Wake{0, 0}});
   life.on(Connected{true});
   CHECK(life.after(5s, Sampled{}).change->to == awake);
-  CHECK_FALSE(life.on(kNobody).change);
 }
 
 TEST_CASE("host: asleep: an operator wants it: woken") {

@@ -68,14 +68,14 @@ TEST_CASE("alerts: an empty host may be silent for a reboot, and in maintenance"
 
 TEST_CASE("alerts: a maintenance is stuck from when its last VM has left") {
   World world = awake_pool();
-  world.give(input::PauseAsked{true});
+  world.pause();
   world.give(input::MaintenanceAsked{{"wh1"}, true});
   world.run(15min);
   world.stop("b");
   world.run(19min);
   CHECK(world.reconciler().alerts().open().empty());
   world.run(2min);
-  world.give(input::PauseAsked{false});
+  world.resume();
   world.run(1min);
   CHECK(sent(world) == Sent{"maintenance_stuck wh1 raised", "maintenance_stuck wh1 cleared"});
 }

@@ -58,7 +58,7 @@ TEST_CASE("migration queue: a broken postcopy is resumed while all slots are tak
 
 TEST_CASE("migration queue: a VM gives its ticket back after ten minutes") {
   World world = all_move(2, 2, 1);
-  world.give(input::PauseAsked{true, {}});
+  world.pause();
   world.run(9min);
   CHECK(world.vm_state("v1") == VmState::waiting);
   world.run(1min);

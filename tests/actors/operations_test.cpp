@@ -26,6 +26,7 @@ void run_until_postcopy(World& world) {
   world.run(3s);
 }
 
+const api::Inhibit kPause{{}, "", kPauseName, Inhibit::pause};
 const api::Maintenance kEmptyH1{{}, {HostId{"h1"}}};
 
 }  // namespace
@@ -104,7 +105,7 @@ TEST_CASE("pause: waits for migrations, snapshots and Redis, and fails if the pa
   SUBCASE("snapshots") {
     world.give(input::SnapshotsSaved{vm_id("a")});
     const commands::Context context{world.now(), world.reconciler()};
-    const auto pause = commands::accept(context, api::Pause{});
+    const auto pause = commands::accept(context, kPause);
     world.give(pause.value().inputs.at(0));
     api::Progress progress;
     CHECK_FALSE(pause.value().watch(context, progress).value());
@@ -113,7 +114,7 @@ TEST_CASE("pause: waits for migrations, snapshots and Redis, and fails if the pa
   }
   world.give(input::MoveAsked{vm_id("a"), {"h2"}});
   run_until_postcopy(world);
-  Client client{world, api::Pause{}};
+  Client client{world, kPause};
   REQUIRE_FALSE(client.ends_within(1s));
   SUBCASE("Redis is gone") {
     world.fail("", FaultKind::redis_gone);
@@ -124,7 +125,7 @@ TEST_CASE("pause: waits for migrations, snapshots and Redis, and fails if the pa
     CHECK(client.last.messages == Texts{"no migration runs"});
   }
   SUBCASE("somebody resumes") {
-    world.give(input::PauseAsked{false, {}});
+    world.resume();
     REQUIRE(client.ends_within(1s));
     CHECK(client.last.error);
   }
@@ -146,11 +147,11 @@ TEST_CASE("operations: many that nobody asks for do not push out one that has a 
 
 TEST_CASE("requests: a missing key has its default, and a wrong one is named") {
   const auto read = [](const char* text) {
-    return api::read_request<api::Pause>(ParsedJson{text}.tree());
+    return api::read_request<api::Maintenance>(ParsedJson{text}.tree());
   };
-  CHECK(read(R"({"op":"pause"})").value().on);
-  CHECK(read(R"({"op":"pause","time":5})").error().detail.find("unknown key \"time\"") !=
+  CHECK(read(R"({"op":"maintenance"})").value().on);
+  CHECK(read(R"({"op":"maintenance","time":5})").error().detail.find("unknown key \"time\"") !=
         std::string::npos);
-  CHECK(read(R"({"op":"pause","on":1})").error().detail.find("wrong value for \"on\"") !=
+  CHECK(read(R"({"op":"maintenance","on":1})").error().detail.find("wrong value for \"on\"") !=
         std::string::npos);
 }

@@ -160,7 +160,7 @@ TEST_CASE(
   REQUIRE(world.run_until([&] { return world.migrating("a"); }));
   world.give(input::DomainEvent{{{"s1"}, vm_id("a"), ports::DomainEvent::saved}});
   world.run(100ms);
-  CHECK(world.seen("s1").actor.power().used_until() > world.now() + 9min);
+  CHECK(world.seen("s1").actor.power().inhibited().value().clears_at > world.now() + 9min);
 }
 
 }  // namespace people

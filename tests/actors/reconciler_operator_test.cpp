@@ -1,6 +1,7 @@
 // What people do while nemuri works: stop, start, move, exclude, change settings.
 #include <doctest/doctest.h>
 
+#include "actors/pool/blockers.h"
 #include "actors/reconciler/reconciler.h"
 #include "tests/actors/pools.h"
 
@@ -242,17 +243,17 @@ TEST_CASE("reconciler: settings: a lower threshold counts at once") {
 TEST_CASE("reconciler: paused by an operator: nothing moves and no host sleeps until it is over") {
   World world = quiet_world();
   const auto state = [&] { return world.reconciler().pool_state(); };
-  world.give(input::PauseAsked{true, world.now() + 5min});
+  world.pause(world.now() + 5min);
   world.load("a", 900);
   world.run(4min);
   CHECK(state() == PoolState::paused);
   CHECK(world.migrations().empty());
   CHECK(world.run_until([&] { return world.active("a"); }, 3min));
   CHECK(state() == PoolState::leading);
-  world.give(input::PauseAsked{});
+  world.pause();
   world.run(24h);
   CHECK(state() == PoolState::paused);
-  world.give(input::PauseAsked{false, {}});
+  world.resume();
   world.run(1s);
   CHECK(state() == PoolState::leading);
   world.check_replays();
@@ -290,8 +291,8 @@ TEST_CASE("reconciler: a maintenance ends the hold after `nemuri migrate`") {
     world.give(input::MoveAsked{vm_id("a"), {"s1"}});
     REQUIRE(world.run_until([&] { return world.out("a"); }));
     world.run(later);
-    const VmActor& a = world.pool().vms.at(vm_id("a")).actor;
-    CHECK(a.waits(world.now()).value().code == ReasonCode::held_manually);
+    CHECK(why_held(world.now(), world.pool(), vm_id("a")).value().code ==
+          ReasonCode::held_manually);
     world.give(input::MaintenanceAsked{{"s1"}, true});
     CHECK(world.run_until([&] { return world.parked("a"); }, 30s));
     world.check_replays();

@@ -168,7 +168,7 @@ TEST_CASE("wake test: a pause ends the wait for it, but a start on another host 
   world.cut_off("s2", false);
   world.run(2s);
   CHECK(world.count("s2", ReasonCode::wake_test_impossible) == 0);
-  world.give(input::PauseAsked{true, {}});
+  world.pause();
   world.run(1s);
   CHECK(world.count("s2", ReasonCode::wake_test_impossible) == 1);
 }

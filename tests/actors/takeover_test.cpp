@@ -8,7 +8,7 @@ TEST_CASE("takeover: the old leader began a maintenance and a pause: both stay")
   world.add("a", "wh1");
   world.run(15s);
   world.give(input::MaintenanceAsked{{"s1"}});
-  world.give(input::PauseAsked{});
+  world.pause();
   world.run(1s);
   world.fail("", FaultKind::lease_lost);
   world.give(input::MaintenanceAsked{{"s1"}, false});  // it has not noticed yet, and tries to save
@@ -64,7 +64,7 @@ TEST_CASE("takeover: Redis lost its data, and nobody else led: the controller fi
   World world{pool_of(1, 1)};
   world.run(1s);
   world.give(input::MaintenanceAsked{{"s1"}});
-  world.give(input::PauseAsked{true, world.now() + 10s});
+  world.pause(world.now() + 10s);
   world.fail("", FaultKind::redis_emptied);
   world.mend("", FaultKind::redis_emptied);
   world.run(1s);

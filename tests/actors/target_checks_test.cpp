@@ -13,17 +13,6 @@ std::int64_t not_ready_alerts(const World& world) {
   return std::ranges::count(world.reconciler().alerts().open(), AlertKind::not_ready, &Alert::kind);
 }
 
-/// `a` runs on s1, and `b` on s2, which never sleeps.
-World packing_world(bool console_open) {
-  Settings settings = pool_of(0, 2);
-  settings.hosts[1].may_sleep = false;
-  World world{settings};
-  world.add("a", "s1");
-  world.add("b", "s2");
-  world.vm("a").console_open = console_open;
-  return world;
-}
-
 }  // namespace
 
 TEST_CASE("target check: storage comes late after a wake: the VM waits, and nothing fails") {
@@ -80,22 +69,6 @@ TEST_CASE("target check: an operator's migration is checked anew") {
   world.give(input::MoveAsked{vm_id("a"), {"s2"}});
   CHECK(world.run_until([&] { return world.migrating("a"); }, 1s));
   CHECK(not_ready_alerts(world) == 0);
-}
-
-TEST_CASE("target check: an open console outweighs saving power, but not a maintenance") {
-  bool known = true;
-  SUBCASE("the hello shows it") {}
-  SUBCASE("only the check shows it") {
-    known = false;
-  }
-  World world = packing_world(known);
-  world.run(5s);
-  world.vm("a").console_open = true;
-  world.run(50s);
-  CHECK(world.migrations().empty());
-  CHECK(world.count("a", ReasonCode::console_open) == (known ? 0 : 1));
-  world.give(input::MaintenanceAsked{{"s1"}, true});
-  CHECK(world.run_until([&] { return world.place("a") == "s2"; }, 1min));
 }
 
 TEST_CASE("target check: precopy only towards the host that cannot resume a postcopy") {

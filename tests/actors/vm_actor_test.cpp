@@ -292,15 +292,6 @@ TEST_CASE("vm: unmanaged: moved by somebody else: stays so, on the other host") 
   CHECK(life.actor.host() == kOther);
 }
 
-TEST_CASE("vm: a backup does not shorten its stay after `nemuri migrate`") {
-  VmFixture life = moving_vm(Motive::asked);
-  life.on(CameTo{kOther, {.hold = 20s, .manual_hold = 10min}, {}});
-  const Instant until = life.now + 10min;
-  CHECK(to(life.on(Movable{kUnmovable})) == unmanaged);
-  CHECK(to(life.after(1min, Movable{})) == unknown);
-  CHECK(life.actor.free_at() == until);
-}
-
 TEST_CASE("vm: vanished: gone from any state, for good") {
   for (VmFixture life :
        {VmFixture{}, running_vm(), pending_vm(), waiting_vm(), moving_vm(), stranded_vm()}) {

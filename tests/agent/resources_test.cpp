@@ -16,6 +16,7 @@
 #include "tests/temp_folder.h"
 #include "tools/agent/files.h"
 #include "tools/agent/inspection.h"
+#include "tools/agent/uses.h"
 
 using namespace tools::agent;
 
@@ -445,7 +446,13 @@ TEST_CASE_FIXTURE(WrittenPair, "resources: a console is open while a client is c
   const std::string vm =
       with("<graphics type='vnc' port='" + vnc.port() + "'><listen socket='/run/vnc'/></graphics>");
   h1.put("proc/net/unix", "0: 02 00 10000 0001 01 7 /run/vnc\n");
-  CHECK_FALSE(attachments(vm).console_open);
+  const auto uses = [&] {
+    const AgentSettings settings = h1.settings();
+    UseFinder finder{settings};
+    finder.look_at({}, {vm, vm});
+    return finder.take().size();
+  };
+  CHECK(uses() == 0);
   const reactor::Fd client{socket(AF_INET, SOCK_STREAM, 0)};
   SUBCASE("by TCP") {
     REQUIRE(connect(client.get(), vnc.as_any(), sizeof vnc.address) == 0);
@@ -453,7 +460,7 @@ TEST_CASE_FIXTURE(WrittenPair, "resources: a console is open while a client is c
   SUBCASE("by a Unix socket") {
     h1.put("proc/net/unix", "0: 03 00 00000 0001 03 8 /run/vnc\n");
   }
-  CHECK(attachments(vm).console_open);
+  CHECK(uses() == 1);
 }
 
 TEST_CASE_FIXTURE(WrittenPair, "resources: an image is opened with the rights of its owner") {
@@ -505,4 +512,40 @@ TEST_CASE_FIXTURE(WrittenHost, "resources: the agent reads the backing files fro
   CHECK(chain() == both);
   overlay("/var/base", "base");
   CHECK(chain().size() < 100);
+}
+
+TEST_CASE_FIXTURE(WrittenPair,
+                  "uses: an open image, a new overlay, an installer, a serial console") {
+  const AgentSettings settings = h1.settings();
+  const auto uses = [&](Text running, Text next_start = "<domain/>") {
+    UseFinder finder{settings};
+    finder.look_at({1, 1}, {running, next_start});
+    finder.look_at_other_images();
+    std::string out;
+    for (const auto& use : finder.take())
+      out += (use.vm ? "" : "host: ") + use.what;
+    return out;
+  };
+  const auto opens = [&](Text pid, Text program, Text path) {
+    h1.put("proc/" + pid + "/comm", program);
+    fs::create_symlink(path, h1.place("proc/" + pid + "/fd/3"));
+  };
+  const auto on_overlay = [](Text index) {
+    return "<domain><devices><disk><source file='/link/top' index='" + index +
+           "'/><backingStore index='2'><source file='/link/vm.qcow2'/></backingStore></disk>"
+           "<console type='pty'><source path='/dev/pts/4'/></console></devices></domain>";
+  };
+  const std::string clone = on_overlay("1"),
+                    ends = "<domain><on_reboot>destroy</on_reboot></domain>";
+  opens("7", "qemu-system-x86", "/srv/shared/vm.qcow2");
+  opens("8", "virtlockd", "/srv/shared/top");
+  CHECK(uses(clone) == "");
+  CHECK(uses(on_overlay("10")) == "it runs on the new overlay /link/top (index 10)");
+  CHECK(uses(ends) == "its installer runs");
+  CHECK(uses(ends, ends) == "");
+  opens("9", "libvirtd", "/dev/pts/4");
+  CHECK(uses(clone) == "its console is open");
+  opens("10", "qemu-nbd", "/srv/shared/vm.qcow2");
+  CHECK(uses("", clone) == "qemu-nbd has /srv/shared/vm.qcow2 open");
+  CHECK(uses("") == "host: qemu-nbd has /srv/shared/vm.qcow2 open");
 }

@@ -28,6 +28,7 @@ constexpr Duration kInventoryLimit{5'000}, kInventoryAgain{1'000};
 constexpr Duration kForeignSleep{1'000};  ///< a larger jump of BOOTTIME means a sleep
 constexpr Duration kStartLimit{120'000};
 constexpr int kStartEvery = 30, kStartTries = 10;  ///< every 30 sampling intervals
+constexpr int kUsesEvery = 5;  ///< samples; somebody may wait for the end of a use
 constexpr Duration kLookAtEnd{20};
 constexpr Duration kLookUntilAsleep{100};
 
@@ -105,7 +106,8 @@ void Agent::have_inventory(const Result<Inventory>& inventory) {
   machine_ = inventory.value().machine;
   const auto& pending = inventory.value().autostart;
   const bool other_starts = std::exchange(info_.autostart, pending) != pending;
-  if (!other_vms && !other_starts && info_.facts == facts()) return;
+  const bool other_uses = set_uses(inventory.value().uses);
+  if (!other_vms && !other_uses && !other_starts && info_.facts == facts()) return;
   if (first) info_.up_since = boottime();
   renew_info();
   if (!first) return;
@@ -132,6 +134,14 @@ actors::ports::HostFacts Agent::facts() const {
   return facts;
 }
 
+// True: they have changed.
+bool Agent::set_uses(VmUses uses) {
+  actors::clean_texts(uses);
+  std::ranges::sort(uses);
+  uses.resize(std::min(uses.size(), actors::ports::VmUse::kMax));
+  return std::exchange(info_.uses, uses) != uses;
+}
+
 void Agent::have_domains(const DomainList& domains) {
   if (watch_.due(loop_.now(), domains)) look_at_inventory();
 }
@@ -142,6 +152,7 @@ void Agent::have_sample(HostSample sample) {
   sample.revision = info_.revision;
   if (sample.seq % actors::ports::kInfoEvery == 0) outbox_.put_info(write_info(keys_, info_));
   outbox_.put_sample(write_sample(keys_, sample));
+  if (!info_.uses.empty() && sample.seq % kUsesEvery == 0) look_at_inventory();
   notice_foreign_sleep();
 }
 
@@ -213,7 +224,11 @@ void Agent::end_incoming(const ReceivedCommand& heard) {
 void Agent::probe(const ReceivedCommand& heard) {
   libvirt_.probe(*heard.command.probe, [this, heard](const auto& result) {
     if (!result.ok()) return refuse(heard, RefusalKind::not_now, result.error().detail);
-    if (result.value().console_open) look_at_inventory();  // so that the info reports its end
+    VmUses uses = result.value().uses;  // the info must have them, so that it can report their end
+    std::ranges::copy_if(info_.uses, std::back_inserter(uses), [&](const auto& use) {
+      return !use.vm || use.vm != heard.command.probe->vm;
+    });
+    if (watch_.known() && set_uses(std::move(uses))) renew_info();
     Reply answer{.host = {}, .command = heard.id, .detail = {}, .probe = result.value()};
     answer.probe->id = heard.command.probe->id;
     reply(std::move(answer));
@@ -265,8 +280,18 @@ void Agent::look_for_residents(int look) {
     if (!info_.facts || info_.facts->duties != other_duties(settings_))
       return power(actors::agent::SleepChecked{look, actors::agent::Presence::unknown,
                                                "its services for other machines have changed"});
-    const auto person =
-        manual_grace_ ? person_at_work(settings_.terminals, *manual_grace_) : Failure{};
+    look_for_people(look);
+  });
+}
+
+void Agent::look_for_people(int look) {
+  libvirt_.uses(settings_.look_limit, [this, look](const Result<VmUses>& uses) {
+    if (!uses.ok())
+      return power(
+          actors::agent::SleepChecked{look, actors::agent::Presence::unknown, uses.error().detail});
+    if (set_uses(uses.value())) renew_info();
+    auto person = manual_grace_ ? person_at_work(settings_.terminals, *manual_grace_) : Failure{};
+    if (!info_.uses.empty()) person = info_.uses.front().what;
     power(actors::agent::SleepChecked{
         look, person ? actors::agent::Presence::person : actors::agent::Presence::quiet,
         person.value_or("")});

@@ -42,6 +42,7 @@ class Agent {
   void have_inventory(const reactor::Result<Inventory>& inventory);
   void start_unmanaged_later(int tries_left);
   actors::ports::HostFacts facts() const;
+  bool set_uses(VmUses uses);
   void have_domains(const DomainList& domains);
   void have_sample(actors::ports::HostSample sample);
   void notice_foreign_sleep();
@@ -53,6 +54,7 @@ class Agent {
   void power(const actors::agent::PowerEvent& event);
   void act(const actors::agent::CheckSleep& action);
   void look_for_residents(int look);
+  void look_for_people(int look);
   void act(const actors::agent::Say& action);
   void act(const actors::agent::GoDown& action);
   void act(const actors::agent::Sleep& action);

@@ -8,7 +8,6 @@
 
 #include "drivers/xml/domain_resources.h"
 #include "drivers/xml/domain_xml.h"
-#include "tools/agent/incoming.h"
 #include "tools/base/wall_clock.h"
 
 namespace tools::agent {
@@ -31,18 +30,6 @@ std::optional<std::string> why_unmovable(const Definitions& vm) {
   if (auto now = first_blocker(vm.running)) return now;
   const auto later = first_blocker(vm.next_start);
   return later ? "after its next start: " + *later : later;
-}
-
-// The columns are Num, RefCount, Protocol, Flags, Type, St, Inode and Path.
-std::set<std::string> connected_unix_sockets(std::string_view table) {
-  std::set<std::string> out;
-  while (!table.empty()) {
-    std::string_view line = next_line(table);
-    std::array<std::string_view, 8> words;
-    std::ranges::generate(words, [&] { return next_word(line); });
-    if (words[5] == "03") out.emplace(words[7]);
-  }
-  return out;
 }
 
 // Storage servers are left out, because they would log a connection every 30 s.
@@ -94,20 +81,10 @@ struct QemuProcess {
 
 }  // namespace
 
-Inspection::Inspection(Prober& prober, virConnectPtr libvirt)
-    : prober_(prober),
-      libvirt_(libvirt),
-      connected_sockets_(
-          connected_unix_sockets(read_file(prober.settings().proc + "/net/unix").value_or(""))) {
-  if (const auto connections = established_connections(); connections.ok())
-    for (const TcpConnection& one : connections.value())
-      connected_ports_.insert(one.local_port);
-}
-
 std::optional<actors::ports::InventoryVm> Inspection::summary(const Definitions& vm) {
   const auto facts = drivers::xml::read_domain(vm.running);
   if (!facts) return std::nullopt;
-  Attachments attachments{.console_open = has_open_console(vm.running)};
+  Attachments attachments;
   std::set<std::string> backends;
   for (const Resource& resource : drivers::xml::read_resources(vm.running))
     if (is_backend(resource.kind)) backends.insert(resource.id);
@@ -129,8 +106,7 @@ actors::ports::ProbeResult Inspection::all_of(const Definitions& vm) {
   return {
       .resources = probe(
           vm, facts->requirements.name, [](const Resource&) { return true; }, Content::checksum),
-      .unmovable = why_unmovable(vm),
-      .console_open = has_open_console(vm.running)};
+      .unmovable = why_unmovable(vm)};
 }
 
 // Ignores a resource of the next start if this host lacks it, too.
@@ -165,14 +141,6 @@ std::vector<ResourceStatus> Inspection::probe(const Definitions& vm, const std::
     out.push_back(std::move(one.status));
   }
   return out;
-}
-
-bool Inspection::has_open_console(const std::string& xml) const {
-  const drivers::xml::Consoles consoles = drivers::xml::read_consoles(xml);
-  return std::ranges::any_of(consoles.ports,
-                             [&](auto port) { return connected_ports_.contains(port); }) ||
-         std::ranges::any_of(consoles.sockets,
-                             [&](const auto& path) { return connected_sockets_.contains(path); });
 }
 
 }  // namespace tools::agent

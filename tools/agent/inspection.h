@@ -16,10 +16,9 @@ struct Definitions {
   std::vector<std::string> snapshots{};  ///< XML of its external snapshots
 };
 
-/// Make one for each round of questions, because it lists the host's connections only once.
 class Inspection {
  public:
-  Inspection(Prober& prober, virConnectPtr libvirt);
+  Inspection(Prober& prober, virConnectPtr libvirt) : prober_(prober), libvirt_(libvirt) {}
 
   /// The VM's entry in the host info. It probes only files and networks. None: the
   /// running definition is no domain XML with a name.
@@ -30,12 +29,9 @@ class Inspection {
  private:
   std::vector<ResourceStatus> probe(const Definitions& vm, const std::string& name,
                                     bool (*wanted)(const Resource&), Content content);
-  bool has_open_console(const std::string& xml) const;
 
   Prober& prober_;
   virConnectPtr libvirt_;
-  std::set<std::int64_t> connected_ports_;
-  std::set<std::string> connected_sockets_;
 };
 
 }  // namespace tools::agent

@@ -79,7 +79,8 @@ std::vector<std::string> external_snapshots_of(virDomainPtr domain) {
   return out;
 }
 
-Result<ProbeResult> answer_probe(virConnectPtr connection, Prober& prober, const Probe& probe) {
+Result<ProbeResult> answer_probe(virConnectPtr connection, Prober& prober, Freezes& freezes,
+                                 const Probe& probe) {
   // After a restart of libvirtd, only a call shows that the connection is dead.
   if (virConnectNumOfDomains(connection) < 0)
     return Error{Errc::unreachable, "counting the domains"};
@@ -89,21 +90,44 @@ Result<ProbeResult> answer_probe(virConnectPtr connection, Prober& prober, const
   if (!domain) return ProbeResult{.unmovable = virGetLastErrorMessage()};
   Definitions definitions = definitions_of(domain.get());
   definitions.snapshots = external_snapshots_of(domain.get());
-  return Inspection{prober, connection}.all_of(definitions);
+  ProbeResult out = Inspection{prober, connection}.all_of(definitions);
+  UseFinder finder{prober.settings()};
+  finder.look_at(*probe.vm, definitions);
+  out.uses = finder.take();
+  freezes.ask(domain.get(), definitions.running, out.uses);
+  return out;
 }
 
-Result<Inventory> read_inventories(virConnectPtr connection, Prober& prober) {
+/// Adds the VMs that are shut off, and the images of other hosts.
+VmUses with_other_uses(virConnectPtr connection, UseFinder finder) {
+  if (const auto domains = drivers::all_domains(connection, VIR_CONNECT_LIST_DOMAINS_INACTIVE))
+    for (const auto& domain : *domains)
+      finder.look_at(drivers::id_of(domain.get()),
+                     {"", drivers::take_text(virDomainGetXMLDesc(domain.get(), 0)).value_or("")});
+  finder.look_at_other_images();
+  return finder.take();
+}
+
+Result<Inventory> read_inventories(virConnectPtr connection, Prober& prober, Freezes& freezes) {
   auto autostart = pending_autostart(connection, prober.settings().state_dir);
   std::string machine = read_machine(connection);
   const auto domains = drivers::all_domains(connection, VIR_CONNECT_LIST_DOMAINS_ACTIVE);
   if (!domains) return Error{Errc::unreachable, "listing the domains"};
   std::vector<InventoryVm> inventory;
   Inspection inspection{prober, connection};
-  for (const auto& domain : *domains)  // a domain may have ended meanwhile
-    if (auto vm = inspection.summary(definitions_of(domain.get())))
-      inventory.push_back(*std::move(vm));
+  UseFinder finder{prober.settings()};
+  VmUses uses;
+  for (const auto& domain : *domains) {
+    const Definitions definitions = definitions_of(domain.get());
+    auto vm = inspection.summary(definitions);
+    if (!vm) continue;  // it has ended meanwhile
+    finder.look_at(vm->vm, definitions);
+    if (freezes.was_frozen(domain.get())) freezes.ask(domain.get(), definitions.running, uses);
+    inventory.push_back(*std::move(vm));
+  }
+  std::ranges::move(with_other_uses(connection, std::move(finder)), std::back_inserter(uses));
   std::ranges::sort(inventory, {}, &InventoryVm::vm);
-  return Inventory{std::move(machine), std::move(inventory), std::move(autostart)};
+  return Inventory{std::move(machine), std::move(inventory), std::move(autostart), std::move(uses)};
 }
 
 Result<std::vector<std::string>> read_residents(virConnectPtr connection) {
@@ -154,7 +178,7 @@ void LocalLibvirt::io(Duration limit, Done<VmIoCounters> done) {
 
 void LocalLibvirt::inventory(Duration limit, Done<Inventory> done) {
   const auto call = [this](virConnectPtr connection) {
-    return read_inventories(connection, prober_);
+    return read_inventories(connection, prober_, freezes_);
   };
   ask<Inventory>(inventory_, limit, call, std::move(done));
 }
@@ -168,7 +192,7 @@ void LocalLibvirt::start_unmanaged(bool last_try, Duration limit, Done<bool> don
 
 void LocalLibvirt::probe(const Probe& probe, const Done<ProbeResult>& done) {
   const Call<ProbeResult> call = [this, probe](virConnectPtr connection) {
-    return answer_probe(connection, prober_, probe);
+    return answer_probe(connection, prober_, freezes_, probe);
   };
   if (probes_.submit([this, call] { return answer(call); }, done)) return;
   loop_.post([done] { done(Error{Errc::busy, "too many probes are waiting"}); });
@@ -176,6 +200,13 @@ void LocalLibvirt::probe(const Probe& probe, const Done<ProbeResult>& done) {
 
 void LocalLibvirt::residents(Duration limit, Done<std::vector<std::string>> done) {
   ask<std::vector<std::string>>(residents_, limit, read_residents, std::move(done));
+}
+
+void LocalLibvirt::uses(Duration limit, Done<VmUses> done) {
+  const auto call = [this](virConnectPtr connection) -> Result<VmUses> {
+    return with_other_uses(connection, UseFinder{prober_.settings()});
+  };
+  ask<VmUses>(residents_, limit, call, std::move(done));
 }
 
 void LocalLibvirt::waiting(const actors::VmId& vm, Duration limit, Done<std::string> done) {

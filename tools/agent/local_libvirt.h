@@ -25,6 +25,7 @@
 #include "tools/agent/counters.h"
 #include "tools/agent/io_counters.h"
 #include "tools/agent/prober.h"
+#include "tools/agent/uses.h"
 
 namespace tools::agent {
 
@@ -32,6 +33,7 @@ struct Inventory {
   std::string machine;  ///< the host's UUID in libvirt; empty: not known
   std::vector<actors::ports::InventoryVm> vms;
   std::vector<actors::VmId> autostart;  ///< see pending_autostart()
+  VmUses uses;
 };
 
 class LocalLibvirt {
@@ -62,6 +64,9 @@ class LocalLibvirt {
   /// One text for each active domain, such as "vm1 runs here". Each is a reason not to
   /// sleep.
   void residents(reactor::Duration limit, Done<std::vector<std::string>> done);
+
+  /// The uses of an empty host. Shares its thread with residents().
+  void uses(reactor::Duration limit, Done<VmUses> done);
 
   /// Returns the domain's name if it waits for data of an incoming migration. This needs no job
   /// lock, so it also works while the domain's monitor hangs. Errors: also refused (the domain is
@@ -103,6 +108,7 @@ class LocalLibvirt {
   reactor::Loop& loop_;
   const std::string uri_;
   Prober prober_;
+  Freezes freezes_{prober_};
   std::mutex mutex_;
   Connection connection_;  ///< mutex_ protects this and the next two members
   std::chrono::steady_clock::time_point next_try_{};

@@ -101,6 +101,17 @@ Probed Prober::within(Deadline deadline, virConnectPtr libvirt, const Resource& 
       out.status.backing_files = backing_files_of(settings, out.file->path);
     return out;
   });
+  return await(deadline, group, job);
+}
+
+Probed Prober::run(const std::string& group, std::function<Probed()> job) {
+  if (is_blocked(group)) return found(Condition::timeout);
+  return await(Deadline::clock::now() + std::chrono::seconds{1}, group,
+               on_own_thread(std::move(job)));
+}
+
+Probed Prober::await(Deadline deadline, const std::string& group,
+                     const std::shared_future<Probed>& job) {
   if (job.wait_until(deadline) == std::future_status::ready) return job.get();
   const std::lock_guard lock{mutex_};
   late_.emplace(group, job);

@@ -5,6 +5,7 @@
 // storage pool fail at once, so that threads do not pile up.
 #pragma once
 
+#include <functional>
 #include <future>
 #include <map>
 #include <mutex>
@@ -29,12 +30,17 @@ class Prober {
   /// The same, for a question that names resources.
   std::vector<ResourceStatus> answer(virConnectPtr libvirt, const actors::ports::Probe& question);
 
+  /// Runs another job that may hang, and waits a second for it. The job must own all its data.
+  /// While it is late, jobs of the same `group` time out at once.
+  Probed run(const std::string& group, std::function<Probed()> job);
+
  private:
   using Deadline = std::chrono::steady_clock::time_point;
   using Jobs = std::map<std::string, std::shared_future<Probed>>;
 
   Probed within(Deadline deadline, virConnectPtr libvirt, const Resource& resource,
                 Content content);
+  Probed await(Deadline deadline, const std::string& group, const std::shared_future<Probed>& job);
   Probed digest(Deadline deadline, const Probed& copy);
   bool is_blocked(const std::string& group);
 

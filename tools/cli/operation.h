@@ -27,6 +27,14 @@ struct DefinitionOptions {
 int place(const DefinitionOptions& options);
 int create(const DefinitionOptions& options);
 
+struct InhibitOptions {
+  std::string socket;
+  api::Inhibit request;
+  bool all = false;
+  std::vector<std::string> words;  ///< the VM or host, unless `all`; then the command
+};
+int inhibit(const InhibitOptions& options);
+
 struct RecoverOptions {
   std::string socket;
   api::Recover request{{.wait = true}};

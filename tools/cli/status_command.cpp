@@ -89,6 +89,7 @@ class StatusPrinter {
     std::puts("");
     VmList vms{std::move(status.vms), std::move(status.shut_off)};
     wide_ ? print(vms) : notable_vms(std::move(vms));
+    inhibitors(std::move(status.inhibitors));
     for (const api::MigrationStatus& one : status.migrations)
       paragraph(fmt::format("\nmigration {} of {}: {} -> {} (mode {}), {}{}: {}", one.id,
                             actors::as_name(one.vm), one.source.text, one.target.text, one.mode,
@@ -191,6 +192,23 @@ class StatusPrinter {
           "{:<8}{}{}{}{}", word_of(one.role), one.name.empty() ? "" : one.name + " ", one.address,
           one.answers ? " (this machine)" : "", one.ready ? ready : ", NOT READY: " + one.why));
     }
+  }
+
+  // The strongest come first, because the table may be cut.
+  void inhibitors(std::vector<api::InhibitorStatus> all) const {
+    if (all.empty()) return;
+    std::ranges::stable_sort(all, std::ranges::greater{}, &api::InhibitorStatus::what);
+    const std::size_t shown = wide_ ? all.size() : std::min(all.size(), kMaxVmRows);
+    TextTable rows{{"INHIBITOR", "OF", "WHAT", ">SINCE", "ENDS", "WHY"}};
+    for (const api::InhibitorStatus& one : std::span{all}.first(shown)) {
+      const char* other_end = one.holder == actors::Holder::person ? "by hand" : "by itself";
+      rows.push_back({actors::as_name(one.name), actors::as_name(one.subject), word_of(one.what),
+                      age_text(one.age),
+                      one.clears_in ? "in " + age_text(*one.clears_in) : other_end, one.why});
+    }
+    std::puts("");
+    table(rows);
+    if (shown < all.size()) fmt::print("and {} more; --wide shows all\n", all.size() - shown);
   }
 
   // VMs that move or are broken come first, because the table may be cut.

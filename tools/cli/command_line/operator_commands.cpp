@@ -171,6 +171,48 @@ void add_wake(CLI::App& app, int& exit_code) {
   on_pool(command, exit_code, Needs::hosts, options, cli::wake_them);
 }
 
+void add_inhibit(CLI::App& app, int& exit_code) {
+  auto options = std::make_shared<InhibitOptions>();
+  api::Inhibit& request = options->request;
+  CLI::App& command =
+      add_command(app, kPool, "inhibit", "Keeps VMs where they are, and their hosts awake",
+                  "Examples: nemuri inhibit web1 -- ./backup.sh web1\n"
+                  "          nemuri inhibit srv2 --for 2h\n"
+                  "          nemuri inhibit --all --what sleep --until 18:00\n"
+                  "          nemuri inhibit --end web1\n"
+                  "nemuri first wakes the hosts, and waits for running migrations. With a command, "
+                  "the inhibitor "
+                  "ends when that does. `nemuri status` lists all inhibitors.");
+  command.add_option("subject", options->words, "A VM or a host; after `--`, a command");
+  command.add_flag("--all", options->all, "All VMs and hosts");
+  const auto set_what = [&request](const std::string& word) {
+    request.what = word == "sleep" ? actors::Inhibit::sleep : actors::Inhibit::all;
+  };
+  command
+      .add_option_function<std::string>(
+          "--what", set_what, "With sleep, VMs still move to end an overload; default: all")
+      ->check(CLI::IsMember({"all", "sleep"}));
+  add_end_time(command, request.time);
+  command.add_option("--name", request.name,
+                     "Name of the inhibitor; default: yours, or the command's");
+  command.add_option("--why", request.why, "The reason, for `nemuri status`");
+  command
+      .add_flag("--end", request.end,
+                "End its inhibitors; one whose program is still at work needs --name")
+      ->excludes("--for")
+      ->excludes("--until");
+  add_no_wait(command, request, "Do not wait for wakes and migrations");
+  on_pool(command, exit_code, Needs::controller, options, cli::inhibit);
+}
+
+api::Inhibit& sends_pause(CLI::App& command, int& exit_code) {
+  return sends<api::Inhibit>(command, exit_code) = {{},
+                                                    "",
+                                                    actors::kPauseName,
+                                                    actors::Inhibit::pause,
+                                                    "somebody typed nemuri pool pause"};
+}
+
 void add_pause(CLI::App& app, int& exit_code) {
   CLI::App& command =
       add_command(*app.get_subcommand("pool"), kPool, "pause",
@@ -178,7 +220,7 @@ void add_pause(CLI::App& app, int& exit_code) {
                   "Example: nemuri pool pause --for 2h --wait\n"
                   "Without --for and --until, the pause lasts until `nemuri pool resume`.\n"
                   "Migrations that have begun continue. Ctrl-C ends only the waiting for them.");
-  auto& request = sends<api::Pause>(command, exit_code);
+  auto& request = sends_pause(command, exit_code);
   add_end_time(command, request.time);
   command.add_flag("--wait", request.wait, "Wait until no migration runs");
 }
@@ -186,7 +228,7 @@ void add_pause(CLI::App& app, int& exit_code) {
 void add_resume(CLI::App& app, int& exit_code) {
   CLI::App& command = add_command(*app.get_subcommand("pool"), kPool, "resume", "Ends a pause",
                                   "Example: nemuri pool resume");
-  sends<api::Pause>(command, exit_code).on = false;
+  sends_pause(command, exit_code).end = true;
 }
 
 void add_recover(CLI::App& app, int& exit_code) {
@@ -229,6 +271,7 @@ void add_operator_commands(CLI::App& app, int& exit_code) {
   add_maintenance(app, exit_code);
   add_sleep(app, exit_code);
   add_wake(app, exit_code);
+  add_inhibit(app, exit_code);
   add_pause(app, exit_code);
   add_resume(app, exit_code);
 }

@@ -6,6 +6,7 @@
 
 #include "actors/base/json_text.h"
 #include "actors/pool/blockers.h"
+#include "actors/pool/inhibited.h"
 
 namespace experiments {
 
@@ -80,11 +81,14 @@ std::vector<const actors::Host*> hosts_to_copy(const actors::Pool& real) {
 }
 
 // A VM that is `unknown` only lacks a full window of samples.
-std::optional<actors::Reason> why_pinned(reactor::Instant now, const actors::Vm& vm) {
+std::optional<actors::Reason> why_pinned(reactor::Instant now, const actors::Pool& pool,
+                                         const actors::VmId& id) {
+  const actors::Vm& vm = pool.vms.at(id);
   const actors::VmState state = vm.actor.state();
   if (state == actors::VmState::unmanaged || state == actors::VmState::stranded)
     return vm.actor.waits(now).value_or(actors::Reason{actors::ReasonCode::not_ready});
-  if (vm.attachments.console_open) return actors::Reason{actors::ReasonCode::console_open};
+  if (const auto* inhibitor = keeps_in_place(pool, id, actors::Motive::overload))
+    return inhibitor->reason();
   return std::nullopt;
 }
 
@@ -133,7 +137,7 @@ drivers::sim::VmModel PoolCopy::model_of(reactor::Instant now, const actors::Poo
     out.resident_pct = std::clamp<std::int64_t>(
         plausible(real.memory_to_copy(id).count).count * 100 / out.memory.count, 1, 100);
   if (vm.requirements) out.labels = vm.requirements->labels;
-  if (why_pinned(now, vm) || why_none_leaves(real, vm.actor.host()))
+  if (why_pinned(now, real, id) || why_none_leaves(real, vm.actor.host()))
     out.labels.emplace_back(actors::ports::kLeaveAlone);
   else if (auto label = label_for_hosts(real, id))
     out.labels.push_back(*std::move(label));

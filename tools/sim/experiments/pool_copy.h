@@ -10,7 +10,8 @@ namespace experiments {
 /// The hosts that a copy of the pool has: those that work, and those that may still have VMs.
 std::vector<const actors::Host*> hosts_to_copy(const actors::Pool& real);
 /// Why nemuri could not move this VM to save power. None: it could.
-std::optional<actors::Reason> why_pinned(reactor::Instant now, const actors::Vm& vm);
+std::optional<actors::Reason> why_pinned(reactor::Instant now, const actors::Pool& pool,
+                                         const actors::VmId& id);
 
 class PoolCopy {
  public:

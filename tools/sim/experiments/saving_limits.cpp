@@ -72,7 +72,7 @@ class SavingLimits {
   std::optional<std::string> why_stays(const actors::Host& home, const actors::VmId& id) const {
     const auto vm = real_.vms.find(id);
     if (vm == real_.vms.end()) return std::nullopt;
-    if (const auto why = why_pinned(now_, vm->second)) return to_text(*why);
+    if (const auto why = why_pinned(now_, real_, vm->first)) return to_text(*why);
     std::optional<std::string> why;
     for (const actors::Host* host : awake_) {
       if (host == &home) continue;

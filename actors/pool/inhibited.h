@@ -1,0 +1,22 @@
+// What the inhibitors mean for a VM, a host and the pool. A null result: nothing is in the way.
+#pragma once
+
+#include "actors/pool/pool.h"
+
+namespace actors {
+
+/// The host that an inhibitor is about. Empty: all hosts, or its VM is on none.
+HostId host_of(const Pool& pool, const Inhibitor& inhibitor);
+
+/// The strongest inhibitor that keeps this running VM from moving for this motive.
+const Inhibitor* keeps_in_place(const Pool& pool, const VmId& vm, Motive motive);
+/// An inhibitor that lets no VM move to the host.
+const Inhibitor* keeps_out(const Pool& pool, const Host& host);
+/// An inhibitor for which the host is woken. Skips those of VMs if VMs run there anyway.
+const Inhibitor* keeps_awake(const Pool& pool, const Host& host);
+const Inhibitor* pauses(const Pool& pool);
+
+/// A line of the tail about the inhibitor's VM, host or pool. The caller adds the state.
+Change about_subject(const Pool& pool, const Inhibitor& inhibitor, Reason reason);
+
+}  // namespace actors
