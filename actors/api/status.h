@@ -265,6 +265,7 @@ struct Status : ControlPlane {
   std::vector<MigrationStatus> migrations{};
   std::vector<AlertStatus> alerts{};  ///< those that are open
   std::vector<InhibitorStatus> inhibitors{};
+  std::vector<std::string> warnings{};  ///< about the settings, for people
   std::optional<std::string> repair{};  ///< what `nemuri recover` does now
   static void fields(auto& archive, auto& self) {
     ControlPlane::fields(archive, self);
@@ -272,6 +273,7 @@ struct Status : ControlPlane {
     archive("clears_in_ms", self.clears_in)("dry_run", self.dry_run)("hosts", self.hosts);
     archive("vms", self.vms)("shut_off", self.shut_off)("migrations", self.migrations);
     archive("alerts", self.alerts)("inhibitors", self.inhibitors)("repair", self.repair);
+    archive("warnings", self.warnings);
   }
 };
 

@@ -125,6 +125,7 @@ ROW(maintained_full,
 ROW(rule_broken, "may not stay on {about}, by the rule \"{detail}\""),
 ROW(rule_stays_broken, "a rule is broken, but its VM cannot go to another host now: {detail}"),
 ROW(rule_without_vm, "a rule in conf.yaml matches no running VM; check its `vms`: {detail}"),
+ROW(exclude_without_vm, "`exclude` in conf.yaml has {words}, which matches no VM; check its spelling"),
 ROW(bad_proposal,
     "the policy {about} names a VM or host that is not in the pool, so nemuri ignores this "
     "proposal: {detail}"),

@@ -110,6 +110,10 @@ TieText text_of(BlockerKind kind) {
       return {Check::cpu, "remove this setting from the VM, and restart it"};
     case BlockerKind::not_migratable:
       return {Check::device, "change this in the VM, and restart it"};
+    case BlockerKind::faulty_label:
+      return {Check::manager,
+              "write manage=no, postcopy=no, apart=NAME, together=NAME or hosts=NAME, with spaces "
+              "between them"};
     case BlockerKind::other_manager: return {Check::manager, "migrate it with that software"};
   }
   return {Check::device, ""};
@@ -152,7 +156,8 @@ void resources(const Move& move, Report& report) {
   if (const ports::ProbeResult* probe = move.source.probe) {
     if (json_text(resources_of(*probe)).size() <= ports::kMaxProbeBytes)
       return add(probe->unmovable, probe->resources);
-    return report.add(no, Check::disk, "shorten its backing chains with `virsh blockcommit`",
+    return report.add(no, Check::disk,
+                      "shorten its backing chains with `virsh blockpull VM DISK --wait`",
                       "it has too many disks and backing files to check them all");
   }
   if (const ports::InventoryVm* vm = listed(move)) add(vm->unmovable, vm->attachments.blockers);
@@ -216,12 +221,13 @@ void cpu(const Move& move, Report& report) {
   if (!move.cpu) return;
   const std::string& host = move.target.host.text;
   if (!move.fit || move.fit->fit == CpuFit::unknown) {
-    report.add(warning, Check::cpu, "see `virsh hypervisor-cpu-compare` there",
+    report.add(warning, Check::cpu, "see `virsh hypervisor-cpu-compare VM.xml` there",
                "it is not known whether its CPU fits {}{}{}", host, move.fit ? ": " : "",
                move.fit ? in_quotes(move.fit->why) : "");
   } else if (move.fit->fit == CpuFit::incompatible) {
     report.add(no, Check::cpu,
-               "give the VM a CPU model that all hosts have (`virsh hypervisor-cpu-baseline`), and "
+               "give the VM a CPU model that all hosts have (`virsh hypervisor-cpu-baseline "
+               "ALL-DOMCAPABILITIES.xml`), and "
                "restart it",
                "its CPU does not fit {}: {}", host, in_quotes(move.fit->why));
   } else if (move.cpu->of_host && move.fit->fit == CpuFit::superset) {
@@ -315,7 +321,7 @@ void saved_before(const Move& move, Report& report) {
   for (const ports::DefinedDomain& left : move.target.capabilities->defined)
     if (left.vm == move.vm.vm && left.saved)
       report.add(no, Check::name,
-                 "if nobody needs that memory, type `virsh managedsave-remove` there",
+                 "if nobody needs that memory, type `virsh managedsave-remove VM` there",
                  "{} still has saved memory of a VM with its UUID", move.target.host.text);
 }
 
@@ -353,8 +359,9 @@ void clock(const Move& move, Report& report) {
                move.target.host.text);
   const auto &from = move.source.clock_ahead, &to = move.target.clock_ahead;
   if (!from || !to || (*to - *from < kClocksApart && *from - *to < kClocksApart)) return;
-  report.add(warning, Check::clock, kFix, "the clock of {} is {} ms ahead of that of {}",
-             move.target.host.text, (*to - *from).count(), move.source.host.text);
+  report.add(warning, Check::clock, kFix, "the clock of {} is {} {} that of {}",
+             move.target.host.text, age_text(abs(*to - *from)), *to > *from ? "ahead of" : "behind",
+             move.source.host.text);
 }
 
 void agent(const Move& move, Report& report) {

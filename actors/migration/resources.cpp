@@ -77,8 +77,9 @@ Problem problem_of(Condition condition) {
           "attribute-timeout=0,xlator-option=*-md-cache.pass-through=true`, or use a raw image"};
     case Condition::deleted:
       return {"{it} was deleted or replaced while the VM uses it",
-              "eject an ISO with `virsh change-media --eject --live --config`; for a backing file, "
-              "type `virsh blockpull` before the VM stops"};
+              "eject an ISO with `virsh change-media VM DISK --eject --live`, and remove it from "
+              "the definition if that has it; for a backing file, type `virsh blockpull VM DISK "
+              "--wait` before the VM stops"};
     case Condition::replaced:
       return {"{it} on {host} was upgraded while the VM ran, so a new QEMU may reject the VM",
               "nothing to do: postcopy returns after one migration, or a stop and start of the VM",

@@ -155,4 +155,19 @@ std::vector<std::string> unused_rules(const Pool& pool) {
   return out;
 }
 
+std::vector<std::string> unused_excludes(const Pool& pool) {
+  std::vector<std::string> out = pool.settings.excluded;
+  const auto drop_matches = [&](const auto& matches) {
+    std::erase_if(out, [&](const std::string& pattern) { return matches(std::vector{pattern}); });
+  };
+  for (const VmId& id : pool.in_state(VmState::unmanaged))  // usually these are all
+    drop_matches([&](const auto& one) { return is_named(one, id, pool.vms.at(id)); });
+  if (out.empty()) return out;
+  for (const auto& vm : pool.inventory.all())
+    drop_matches([&](const auto& one) {
+      return is_named(one, pool.name_of_vm(vm.first), {vm.first.text()});
+    });
+  return out;
+}
+
 }  // namespace actors

@@ -40,5 +40,7 @@ std::optional<std::string> broken_rule(const Pool& pool, const VmId& vm,
                                        const Planned& planned = {});
 /// Finds the rules that match no VM. Returns the `vms` patterns of each, as text.
 std::vector<std::string> unused_rules(const Pool& pool);
+/// The entries of `exclude` that match no VM, running or shut off.
+std::vector<std::string> unused_excludes(const Pool& pool);
 
 }  // namespace actors

@@ -9,10 +9,8 @@ namespace {
 // Needed because a host can report any number of labels, and each plan reads all
 // rules.
 constexpr std::ptrdiff_t kMaxRules = 256;
-constexpr std::size_t kMaxOfOneVm = 4, kMaxLabelBytes = 80;
+constexpr std::size_t kMaxOfOneVm = 4;
 constexpr std::size_t kMaxTogether = 32;  // a plan reads all partners of each VM
-constexpr const char* kLetters =
-    "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-=";
 
 void insert(std::vector<VmId>& sorted, const VmId& vm) {
   const auto place = std::ranges::lower_bound(sorted, vm);
@@ -22,8 +20,7 @@ void insert(std::vector<VmId>& sorted, const VmId& vm) {
 }  // namespace
 
 std::optional<VmRule> rule_of(const std::string& label) {
-  if (label.size() > kMaxLabelBytes || label.find_first_not_of(kLetters) != label.npos) return {};
-  if (label.ends_with('=')) return {};
+  if (ports::is_faulty_label(label)) return {};
   if (label.starts_with("apart=")) return VmRule{.vms = {label}, .at_most = 1};
   if (label.starts_with("together=")) return VmRule{.vms = {label}, .together = true};
   if (!label.starts_with("hosts=")) return {};

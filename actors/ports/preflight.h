@@ -28,12 +28,13 @@ enum class BlockerKind {
   cpu_not_migratable,  ///< a setting such as <cpu migratable='off'>
   other_manager,       ///< software that would start the VM again at its old place
   not_migratable,      ///< any other setting for which libvirt or QEMU refuses a migration
+  faulty_label,        ///< its owner probably meant to forbid something
 };
 constexpr auto names(BlockerKind) {
   return std::array{"host_device"sv,    "vhost_user"sv,       "local_disk"sv,
                     "host_folder"sv,    "shared_memory"sv,    "file_memory"sv,
                     "gigantic_pages"sv, "encrypted_memory"sv, "cpu_not_migratable"sv,
-                    "other_manager"sv,  "not_migratable"sv};
+                    "other_manager"sv,  "not_migratable"sv,   "faulty_label"sv};
 }
 constexpr bool allows_precopy(BlockerKind kind) {
   return kind == BlockerKind::file_memory || kind == BlockerKind::gigantic_pages;
@@ -61,6 +62,9 @@ struct GuestCpu {
 
 /// Labels that affect only the VM that has them.
 inline constexpr std::string_view kLeaveAlone = "manage=no", kNoPostcopy = "postcopy=no";
+
+/// True if the label has one of nemuri's keys, but nemuri does not understand it: `manage=false`.
+bool is_faulty_label(std::string_view label);
 
 /// What a VM needs from a host, according to its domain XML.
 struct VmRequirements {

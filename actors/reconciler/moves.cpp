@@ -88,10 +88,14 @@ void Moves::check_rules() {
   if (context_.now < std::max(check_rules_at_, context_.leads_since + pool_.settings.window))
     return;
   check_rules_at_ = context_.now + kEvery;
-  const auto before = std::exchange(unused_rules_, unused_rules(pool_));
-  for (const std::string& names : unused_rules_)
-    if (std::ranges::count(before, names) == 0)
-      context_.report_pool({.code = rule_without_vm, .detail = names});
+  std::vector<Reason> unused;
+  for (std::string& names : unused_rules(pool_))
+    unused.push_back({.code = rule_without_vm, .detail = std::move(names)});
+  for (std::string& name : unused_excludes(pool_))
+    unused.push_back({.code = exclude_without_vm, .detail = std::move(name)});
+  for (const Reason& why : unused)
+    if (std::ranges::count(unused_rules_, why) == 0) context_.report_pool(why);
+  unused_rules_ = std::move(unused);
 }
 
 void Moves::follow(const Plan& plan) {

@@ -74,7 +74,7 @@ class Moves {
   std::set<HostId> told_;                    ///< hosts that already had a note in this plan
   reactor::Instant check_rules_at_{};
   // What the tail has reported, so that it is not repeated.
-  std::vector<std::string> unused_rules_;
+  std::vector<Reason> unused_rules_;
   std::string bad_proposal_;
 };
 

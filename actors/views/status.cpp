@@ -1,6 +1,7 @@
 #include "actors/views/status.h"
 
 #include "actors/base/text.h"
+#include "actors/policy/rules.h"
 #include "actors/pool/blockers.h"
 #include "actors/pool/inhibited.h"
 #include "actors/pool/migration_facts.h"
@@ -208,6 +209,13 @@ api::InhibitorStatus inhibitor_status(Instant now, const Pool& pool, const Inhib
           one.holder,  one.why,      now - one.since, time_left(now, subject.reason.clears_at)};
 }
 
+std::vector<std::string> warnings_of(const Pool& pool) {
+  std::vector<std::string> out = unused_excludes(pool);
+  for (std::string& one : out)
+    one = to_text({.code = ReasonCode::exclude_without_vm, .detail = one});
+  return out;
+}
+
 // No host defines the VM of `nemuri create` before it starts.
 void add_new_vms(Instant now, const Pool& pool, std::vector<api::InactiveVmStatus>& out) {
   for (const Host* host : pool.in_order())
@@ -280,6 +288,7 @@ api::Status status_of(Instant now, const Reconciler& reconciler) {
   for (const InactiveVm& vm : inactive_vms(pool))
     out.shut_off.push_back(inactive_status(now, pool, vm));
   add_new_vms(now, pool, out.shut_off);
+  if (reconciler.synced()) out.warnings = warnings_of(pool);
   out.migrations = migrations_of(now, pool);
   for (const Inhibitor& one : pool.inhibitors.all())
     if (one.what != Inhibit::nothing) out.inhibitors.push_back(inhibitor_status(now, pool, one));

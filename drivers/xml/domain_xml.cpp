@@ -319,6 +319,11 @@ std::optional<DomainFacts> read_domain(std::string_view xml, const std::string& 
   requirements.machine = attribute(type, "machine");
   read_blockers(domain, requirements);
   requirements.labels = read_labels(domain.child("metadata"));
+  if (const auto label = std::ranges::find_if(requirements.labels, actors::ports::is_faulty_label);
+      label != requirements.labels.end())
+    requirements.blockers.push_back(
+        {BlockerKind::faulty_label,
+         "a label that nemuri does not understand (" + actors::clean_name(*label) + ")"});
   keep_short(requirements);
   out.cpu = read_cpu(domain, requirements, host_cpu);
   if (out.cpu) requirements.cpu = out.cpu->id;

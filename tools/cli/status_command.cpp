@@ -96,6 +96,8 @@ class StatusPrinter {
                             one.phase, one.age ? ", began " + age_text(*one.age) + " ago" : "",
                             one.last));
     if (status.repair) paragraph("\n`nemuri recover` is at work: " + *status.repair);
+    for (const std::string& one : status.warnings)
+      paragraph("\nwarning: " + one);
     for (const api::AlertStatus& one : status.alerts)
       paragraph(fmt::format("\nALERT for {}: {} is {}: {}", age_text(one.age),
                             actors::as_name(one.name), name_of(one.alert), one.text));
