@@ -45,6 +45,7 @@ enum class AlertKind {
   maintenance_stuck,
   migrations_failing,
   in_use,
+  misconfigured,
   damaged,  ///< this and `down` are sent before a controller leads, so no journal has them
   down
 };
@@ -64,6 +65,7 @@ constexpr auto names(AlertKind) {
                     "maintenance_stuck"sv,
                     "migrations_failing"sv,
                     "in_use"sv,
+                    "misconfigured"sv,
                     "damaged"sv,
                     "down"sv};
 }

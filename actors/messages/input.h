@@ -401,6 +401,13 @@ struct NewSettings {
   }
 };
 
+/// conf.yaml has faults, or has none any more.
+struct SettingsChecked {
+  static constexpr auto kKind = "settings_checked"sv;
+  std::string faults{};  ///< for people
+  static void fields(auto& archive, auto& self) { archive("faults", self.faults); }
+};
+
 struct Ticked {
   static constexpr auto kKind = "tick"sv;
   static void fields(auto&, auto&) {}
@@ -426,8 +433,8 @@ using Input =
                  input::PowerDone, input::WakeTestAsked, input::MaintenanceAsked, input::HostWanted,
                  input::HostReleased, input::InhibitAsked, input::InhibitEnded, input::MoveAsked,
                  input::CreateAsked, input::StartAsked, input::StopAsked, input::AlertDone,
-                 input::Leading, input::NotLeading, input::NewSettings, input::Ticked,
-                 input::SnapshotsSaved, input::SnapshotsRestored, input::ClockSet,
+                 input::Leading, input::NotLeading, input::NewSettings, input::SettingsChecked,
+                 input::Ticked, input::SnapshotsSaved, input::SnapshotsRestored, input::ClockSet,
                  input::Calibrated, input::RepairAsked, input::RepairCallDone, input::CloudRead,
                  input::CordonDone, input::StandbyChanged>;
 

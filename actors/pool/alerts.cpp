@@ -220,6 +220,8 @@ void Alerts::take_host(Instant now, const Change& change) {
 // An event about alert.command or the settings does not show that the pool works again.
 void Alerts::take_pool(Instant now, const AlertSettings& settings, const Change& change) {
   const ReasonCode code = change.reason.code;
+  if (code == settings_faulty) return raise(AlertKind::misconfigured, change, now, now);
+  if (code == settings_repaired) return clear(AlertKind::misconfigured, change.id, change.reason);
   if (code == standby_lacks) return raise(AlertKind::degraded, change, now, now + kPeerIsLate);
   if (code == standby_ready) return clear(AlertKind::degraded, change.id, change.reason);
   if (code == alert_failed || code == alert_works || change.to == "running") return;

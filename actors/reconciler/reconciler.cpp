@@ -55,6 +55,11 @@ void Reconciler::route(const input::NewSettings& input) {
   cloud_.configure();
 }
 
+void Reconciler::route(const input::SettingsChecked& input) {
+  context_.report_pool(
+      {.code = input.faults.empty() ? settings_repaired : settings_faulty, .detail = input.faults});
+}
+
 // The tail reports only the first failure of alert.command, and when the command works again.
 void Reconciler::route(const input::AlertDone& input) {
   const bool failing = input.failure.has_value();

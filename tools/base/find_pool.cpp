@@ -8,7 +8,6 @@
 #include "drivers/os/private_files.h"
 #include "reactor/fd.h"
 #include "tools/base/command.h"
-#include "tools/base/load_config.h"
 
 namespace tools {
 
@@ -71,9 +70,9 @@ std::string socket_without_config(const PoolAddress& pool) {
 Result<PoolAddress> with_socket(PoolAddress pool) {
   if (pool.socket.empty() && pool.config.empty()) pool.socket = socket_without_config(pool);
   if (!pool.socket.empty()) return pool;
-  const auto config = load_for_any_user(pool.config);
-  if (!config.ok()) return config.error();
-  pool.socket = config.value().drivers.tail_socket();
+  const auto config = drivers::config::load_leniently(pool.config);
+  if (!config) return Error{Errc::malformed, pool.config + ": cannot be read"};
+  pool.socket = config->drivers.tail_socket();
   return pool;
 }
 

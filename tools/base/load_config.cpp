@@ -4,10 +4,13 @@
 #include <unistd.h>
 
 #include <cstdio>
+#include <filesystem>
 
 #include "drivers/config/members.h"
 #include "drivers/openstack/clouds_yaml.h"
 #include "drivers/openstack/failure.h"
+#include "drivers/os/log.h"
+#include "drivers/os/private_files.h"
 #include "drivers/os/service.h"
 #include "drivers/power/secret.h"
 #include "tools/base/find_pool.h"
@@ -15,6 +18,18 @@
 namespace tools {
 
 using drivers::config::Loaded;
+
+namespace {
+
+constexpr const char* kLastGood = "/last-good.yaml";
+
+// With a typo in the key `state_dir`, we would find the copy of another pool.
+std::string origin_line(const std::string& path) {
+  std::error_code ignored;
+  return "# a copy of " + std::filesystem::weakly_canonical(path, ignored).string() + "\n";
+}
+
+}  // namespace
 
 std::optional<Loaded> load_config(const std::string& path, const std::string& state_dir) {
   if (!state_dir.empty()) {
@@ -30,14 +45,22 @@ std::optional<Loaded> load_config(const std::string& path, const std::string& st
   return std::nullopt;
 }
 
-reactor::Result<Loaded> load_for_any_user(const std::string& path) {
-  auto read = drivers::config::load(path);
-  if (auto* loaded = std::get_if<Loaded>(&read)) return std::move(*loaded);
-  if (auto part = drivers::config::load_leniently(path);
-      part && !drivers::config::read_members(part->drivers.state_dir).ok())
-    return *std::move(part);
-  return reactor::Error{reactor::Errc::malformed,
-                        to_text(std::get<drivers::config::Faults>(read), path, "; ")};
+// The user of the service can write that copy, so root gives up its rights before it reads it.
+std::optional<Loaded> load_last_good(const std::string& path) {
+  const auto part = drivers::config::load_leniently(path);
+  if (!part || !drivers::os::become_service_user(part->drivers.state_dir).ok()) return std::nullopt;
+  auto read = drivers::config::load(part->drivers.state_dir + kLastGood);
+  auto* loaded = std::get_if<Loaded>(&read);
+  if (loaded == nullptr || !loaded->text.starts_with(origin_line(path))) return std::nullopt;
+  loaded->text.erase(0, origin_line(path).size());
+  std::fputs("nemuri goes on with the last settings that had no faults\n", stderr);
+  return std::move(*loaded);
+}
+
+void keep_as_last_good(const std::string& path, const Loaded& config) {
+  const auto kept = drivers::os::write_private_file(config.drivers.state_dir + kLastGood,
+                                                    origin_line(path) + config.text);
+  if (!kept.ok()) drivers::log::warn("cannot keep a copy of {}: {}", path, kept.error().detail);
 }
 
 std::optional<Loaded> load_config_as_service(const std::string& path) {

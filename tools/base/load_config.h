@@ -16,9 +16,10 @@ namespace tools {
 std::optional<drivers::config::Loaded> load_config(const std::string& path,
                                                    const std::string& state_dir = {});
 
-/// For commands that need no hosts. It also works for a user who may not read the state folder.
-/// Errors: malformed, with the file's faults.
-reactor::Result<drivers::config::Loaded> load_for_any_user(const std::string& path);
+/// For a file with faults: its content when the controller last accepted it. Root then continues
+/// as the user of the service. None: there is no such copy.
+std::optional<drivers::config::Loaded> load_last_good(const std::string& path);
+void keep_as_last_good(const std::string& path, const drivers::config::Loaded& config);
 
 /// Like load_config(), but root then continues as the user of the service. So a command can use
 /// exactly the passwords, keys and programs that the controller can use.

@@ -146,7 +146,8 @@ int run_doctor(const DoctorOptions& options) {
   drivers::log::silence();  // the report already shows the errors of the drivers
   const auto subjects = read_subjects(options.vms);  // before root gives up its rights
   if (!subjects.ok()) return fail("doctor", subjects.error().detail, kBadUsage);
-  const auto config = load_config_as_service(options.config);
+  auto config = load_config_as_service(options.config);
+  if (!config) config = load_last_good(options.config);
   if (!config) return kBadUsage;
   if (config->settings.hosts.empty())
     return fail("doctor", "the pool has no hosts yet; type: nemuri host add NAME");

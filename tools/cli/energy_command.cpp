@@ -184,7 +184,8 @@ int no_figures(const char* command, const std::string& folder) {
 }  // namespace
 
 int print_energy(const EnergyOptions& options) {
-  const auto config = load_config(options.config, options.state_dir);
+  auto config = load_config(options.config, options.state_dir);
+  if (!config) config = load_last_good(options.config);
   if (!config) return kBadUsage;
   const std::string folder = config->drivers.state_dir + "/energy";
   const reactor::Duration since{options.since_ms};
@@ -213,7 +214,8 @@ int print_energy(const EnergyOptions& options) {
 }
 
 int write_report(const EnergyOptions& options) {
-  const auto config = load_config(options.config, options.state_dir);
+  auto config = load_config(options.config, options.state_dir);
+  if (!config) config = load_last_good(options.config);
   if (!config) return kBadUsage;
   const std::string folder = config->drivers.state_dir + "/energy";
   const reactor::Duration now = wall_clock();
@@ -229,7 +231,8 @@ int write_report(const EnergyOptions& options) {
 }
 
 int calibrate(const EnergyOptions& options) {
-  const auto config = load_config(options.config, options.state_dir);
+  auto config = load_config(options.config, options.state_dir);
+  if (!config) config = load_last_good(options.config);
   if (!config) return kBadUsage;
   daemon::PowerFit fit;
   drivers::energy::MinuteFiles{config->drivers.state_dir + "/energy"}.read(

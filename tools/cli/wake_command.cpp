@@ -163,7 +163,8 @@ void skip_maintenances(const std::string& socket, std::vector<HostId>& hosts) {
 int wake_them(const WakeOptions& options) {
   if (options.all != options.hosts.empty())
     return fail("wake", "give the names of hosts, or --all", kBadUsage);
-  const auto config = load_config_as_service(options.config);
+  auto config = load_config_as_service(options.config);
+  if (!config) config = load_last_good(options.config);
   if (!config) return kBadUsage;
   if (const int code = check_named_hosts(options, *config); code != 0) return code;
   const std::string socket = config->drivers.tail_socket();

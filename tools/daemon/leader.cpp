@@ -109,6 +109,7 @@ void Leader::publish(const api::TailLine& change) {
 }
 
 reactor::Result<reactor::Unit> Leader::open() {
+  if (options_.simulate.empty()) read_settings();  // we may have started with the last good ones
   page_.open();
   const auto admitted = daemon_.admit_hosts(drivers::redis::Missing::create);
   return admitted.ok() ? daemon_.open() : admitted;
@@ -159,12 +160,21 @@ void Leader::step_down() {
 void Leader::reload() {
   if (!options_.simulate.empty())
     return keep_settings(" is not read: a simulation has its own settings");
+  if (auto config = read_settings()) take(*std::move(config));
+}
+
+// Faults raise an alert, because the operator believes that the new settings apply.
+std::optional<Loaded> Leader::read_settings() {
   auto read = drivers::config::load(options_.config);
-  if (auto* config = std::get_if<Loaded>(&read)) return take(std::move(*config));
-  const auto& faults = std::get<drivers::config::Faults>(read);
-  keep_settings(
-      " has faults, so nemuri keeps the old settings; " +
-      actors::clean(drivers::config::to_text(faults, options_.config, "; "), kMaxFaultsBytes));
+  std::string said;
+  if (const auto* faults = std::get_if<drivers::config::Faults>(&read)) {
+    said = options_.config + " has faults, so nemuri keeps the old settings; " +
+           actors::clean(to_text(*faults, options_.config, "; "), kMaxFaultsBytes);
+    drivers::log::error("{}", said);
+  }
+  if (std::exchange(settings_faulty_, !said.empty()) || !said.empty())
+    controller_.command(actors::input::SettingsChecked{said});
+  return said.empty() ? std::optional{std::get<Loaded>(std::move(read))} : std::nullopt;
 }
 
 void Leader::keep_settings(const std::string& why) {
@@ -198,6 +208,7 @@ void Leader::take(Loaded config) {
   config.drivers.state_dir = config_.drivers.state_dir;
   config.drivers.redis = config_.drivers.redis;
   config_ = std::move(config);
+  keep_as_last_good(options_.config, config_);
   hosts_.configure(config_);
   daemon_.alert_command().configure(config_.drivers.alert);
   energy_.configure(config_.drivers.energy);

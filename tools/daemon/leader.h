@@ -43,6 +43,7 @@ class Leader final : public DaemonRole {
   Peers::Hosts hosts_to_keep_off() const;
   void watch_standby();
   void step_down();
+  std::optional<drivers::config::Loaded> read_settings();
   void take(drivers::config::Loaded config);
   void keep_settings(const std::string& why);
   void pass_settings(const std::string& difference);
@@ -66,7 +67,7 @@ class Leader final : public DaemonRole {
   std::optional<reactor::Instant> leaving_at_;  ///< deadline of the shutdown, once it was requested
   reactor::Instant done_at_{}, standby_watched_at_{};
   std::string standby_lacks_;  ///< as the controller was last told
-  bool hands_over_ = false, left_ = false;
+  bool hands_over_ = false, left_ = false, settings_faulty_ = false;
 };
 
 }  // namespace tools::daemon

@@ -72,6 +72,7 @@ struct Job {
 void leave_note(const Job& job) {
   const auto left =
       leave_pool_note(job.config, job.options.simulate.empty() ? job.options.config : "");
+  if (job.options.simulate.empty()) keep_as_last_good(job.options.config, job.config);
   if (!left.ok()) drivers::log::warn("{}", left.error().detail);
 }
 
@@ -164,6 +165,7 @@ int check(const std::string& path, const Loaded& config) {
 
 int run_real(const RunOptions& options) {
   auto config = load_config_as_service(options.config);
+  if (!config && !options.check) config = load_last_good(options.config);
   if (!config && !options.check) raise_down_for_faults(options.config);
   if (!config) return kBadUsage;
   if (options.dry_run) config->settings.dry_run = true;

@@ -196,8 +196,9 @@ int run(JournalSource& source, ChosenRuns runs, const ReplayOptions& options) {
 
 int replay(const ReplayOptions& options) {
   drivers::log::silence();  // an error of Redis appears in the command's own message
-  const auto config = options.file.empty() ? load_config(options.config, options.state_dir)
-                                           : std::optional{drivers::config::Loaded{}};
+  auto config = options.file.empty() ? load_config(options.config, options.state_dir)
+                                     : std::optional{drivers::config::Loaded{}};
+  if (!config) config = load_last_good(options.config);
   if (!config) return kBadUsage;
   auto opened = options.file.empty() ? open_redis(*config) : open_file(options.file);
   if (!opened.ok()) return fail("replay", opened.error().detail);
