@@ -1,6 +1,11 @@
 #include "actors/host/power_profile.h"
 
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
 #include <algorithm>
+
+#include "actors/base/text.h"
 
 namespace actors {
 
@@ -45,9 +50,16 @@ std::string how_it_sleeps(const HostConfig& config, const PowerSettings& setting
     return "never sleeps, because other machines need it";
   if (config.sleep == SleepChoice::suspend && facts.can_suspend == false)
     return "cannot sleep, because it has no S3; remove its sleep_mode from conf.yaml";
-  const std::string mode = "sleeps by " + std::string{name_of(sleep_mode(config, facts))};
-  if (config.sleep != SleepChoice::automatic) return mode + ", as conf.yaml says";
-  return facts.can_suspend == false ? mode + ", because it has no S3" : mode + " to RAM";
+  const char* why = config.sleep != SleepChoice::automatic ? ", as conf.yaml says"
+                    : facts.can_suspend == false           ? ", because it has no S3"
+                                                           : " to RAM";
+  return fmt::format("sleeps by {}{}{}", name_of(sleep_mode(config, facts)), why,
+                     facts.services.empty() ? "" : "; " + what_sleep_stops(facts));
+}
+
+std::string what_sleep_stops(const ports::HostFacts& facts) {
+  return "its sleep also stops " + in_quotes(fmt::format("{}", fmt::join(facts.services, ", "))) +
+         "; if others need that, give the host `may_sleep: false`";
 }
 
 // A host in maintenance gets no wake methods, because its operator may have switched it off.

@@ -41,6 +41,8 @@ ports::SleepMode sleep_mode(const HostConfig& config, const ports::HostFacts& fa
 /// For people, after the name of the host: "sleeps by poweroff, because it has no S3".
 std::string how_it_sleeps(const HostConfig& config, const PowerSettings& settings,
                           const ports::HostFacts& facts);
+/// For people: the advice about `facts.services`.
+std::string what_sleep_stops(const ports::HostFacts& facts);
 
 /// The record must be for the host's present mode: see HostRecord::set_sleep_mode().
 PowerProfile power_profile(reactor::Instant now, const HostConfig& config, const HostRecord& record,

@@ -198,6 +198,8 @@ struct HostFacts {
   ClockState clock = ClockState::unknown;
   /// Services that the host runs for other machines, such as "ceph-osd".
   std::vector<std::string> duties{};
+  /// Other programs that listen on the network, and containers. They do not keep the host awake.
+  std::vector<std::string> services{};
   /// The host's UUID, from the agent's own libvirt. None: not known.
   std::optional<std::string> machine{};
   /// The host has S3, or a suspend command. None: not known.
@@ -209,7 +211,7 @@ struct HostFacts {
     archive("first_port", self.first_port)("last_port", self.last_port);
     archive("address_here", self.address_here)("clock", self.clock)("duties", self.duties);
     archive("machine", self.machine)("can_suspend", self.can_suspend);
-    archive("manager_postcopy", self.manager_postcopy);
+    archive("manager_postcopy", self.manager_postcopy)("services", self.services);
   }
   friend bool operator==(const HostFacts&, const HostFacts&) = default;
 };

@@ -213,6 +213,12 @@ std::vector<std::string> warnings_of(const Pool& pool) {
   std::vector<std::string> out = unused_excludes(pool);
   for (std::string& one : out)
     one = to_text({.code = ReasonCode::exclude_without_vm, .detail = one});
+  for (const Host* host : pool.in_order()) {
+    const auto& info = host->actor.info();
+    if (host->actor.may_sleep() && host->actor.record().sleeps() == 0 && info && info->facts &&
+        !info->facts->services.empty())
+      out.push_back(host->name().text + ": " + what_sleep_stops(*info->facts));
+  }
   return out;
 }
 

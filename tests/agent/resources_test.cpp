@@ -16,6 +16,7 @@
 #include "tests/temp_folder.h"
 #include "tools/agent/files.h"
 #include "tools/agent/inspection.h"
+#include "tools/agent/processes.h"
 #include "tools/agent/uses.h"
 
 using namespace tools::agent;
@@ -548,4 +549,23 @@ TEST_CASE_FIXTURE(WrittenPair,
   opens("10", "qemu-nbd", "/srv/shared/vm.qcow2");
   CHECK(uses("", clone) == "qemu-nbd has /srv/shared/vm.qcow2 open");
   CHECK(uses("") == "host: qemu-nbd has /srv/shared/vm.qcow2 open");
+}
+
+TEST_CASE_FIXTURE(WrittenPair, "services: programs that others can reach, and containers") {
+  std::string table;
+  const auto listens = [&](Text pid, Text program, Text address) {
+    h1.put("proc/" + pid + "/comm", program);
+    fs::create_symlink("socket:[" + pid + "]", h1.place("proc/" + pid + "/fd/3"));
+    table += "0: " + address + " 00000000:0000 0A 0:0 00:0 0 0 0 " + pid + " 1\n";
+  };
+  listens("1", "systemd", "00000000:4082");
+  listens("7", "smbd", "00000000:01BD");
+  listens("8", "exim4", "0100007F:0019");
+  listens("9", "qemu-system-x86", "00000000:170C");
+  h1.put("proc/net/tcp", table);
+  h1.put("proc/1/status", "NSpid:\t1\n");
+  h1.put("proc/20/comm", "minio\n");
+  h1.put("proc/20/status", "Name:\tminio\nNSpid:\t20\t1\n");
+  CHECK(other_services(h1.settings()) ==
+        std::vector<std::string>{"a container with minio", "smbd (port 445)"});
 }

@@ -104,6 +104,7 @@ void Agent::have_inventory(const Result<Inventory>& inventory) {
   actors::clean_texts(vms);  // readers refuse control characters
   const bool other_vms = watch_.put(std::move(vms));
   machine_ = inventory.value().machine;
+  services_ = inventory.value().services;
   const auto& pending = inventory.value().autostart;
   const bool other_starts = std::exchange(info_.autostart, pending) != pending;
   const bool other_uses = set_uses(inventory.value().uses);
@@ -130,6 +131,7 @@ void Agent::start_unmanaged_later(int tries_left) {
 actors::ports::HostFacts Agent::facts() const {
   auto facts = read_host_facts(settings_);
   facts.machine = machine_;
+  facts.services = services_;
   facts.can_suspend = can_suspend(settings_);
   return facts;
 }

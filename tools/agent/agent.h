@@ -73,6 +73,7 @@ class Agent {
   const drivers::redis::Keys keys_;
   actors::ports::HostInfo info_;
   std::string machine_;
+  std::vector<std::string> services_;
   bool commands_read_ = false, ending_ = false;
   bool awaits_libvirt_ = false;  ///< only prevents repeated lines in the log
   /// From the last suspend command: refuse to sleep if somebody typed within this time.

@@ -11,6 +11,7 @@
 #include "tools/agent/autostart.h"
 #include "tools/agent/inspection.h"
 #include "tools/agent/inventory.h"
+#include "tools/agent/processes.h"
 
 namespace tools::agent {
 
@@ -127,7 +128,8 @@ Result<Inventory> read_inventories(virConnectPtr connection, Prober& prober, Fre
   }
   std::ranges::move(with_other_uses(connection, std::move(finder)), std::back_inserter(uses));
   std::ranges::sort(inventory, {}, &InventoryVm::vm);
-  return Inventory{std::move(machine), std::move(inventory), std::move(autostart), std::move(uses)};
+  return Inventory{std::move(machine), std::move(inventory), std::move(autostart), std::move(uses),
+                   other_services(prober.settings())};
 }
 
 Result<std::vector<std::string>> read_residents(virConnectPtr connection) {

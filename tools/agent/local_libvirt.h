@@ -34,6 +34,7 @@ struct Inventory {
   std::vector<actors::ports::InventoryVm> vms;
   std::vector<actors::VmId> autostart;  ///< see pending_autostart()
   VmUses uses;
+  std::vector<std::string> services;  ///< see other_services()
 };
 
 class LocalLibvirt {

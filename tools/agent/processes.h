@@ -12,4 +12,8 @@ namespace tools::agent {
 /// the agent, the QEMUs, and the daemons that keep the disks of all VMs open.
 std::map<std::string, std::string> open_files(const AgentSettings& settings);
 
+/// What else a sleep of this host would stop: "smbd (port 445)", "a container with nginx". Sorted,
+/// and at most 24.
+std::vector<std::string> other_services(const AgentSettings& settings);
+
 }  // namespace tools::agent
