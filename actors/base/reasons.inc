@@ -260,6 +260,9 @@ ROW(not_stopped, "may still run on {about}: {detail}"),
 ROW(runs_on_both,
     "runs on {about} and on {detail}, which can destroy its disk; nemuri touches neither copy; "
     "type `nemuri recover {vm}`"),
+ROW(shares_disk,
+    "writes to the same disk as {detail} on {about}, which can destroy that disk; stop one of the two "
+    "at once; if both are meant to write there, mark the disk <shareable/>"),
 ROW(other_end_missing,
     "{about} has an incomplete copy of it ({detail}), and no host has shown the rest for {0d}; "
     "nemuri does not touch this copy and keeps {about} awake; ask whoever moved the VM; NEEDS "

@@ -322,6 +322,7 @@ PowerMachine::Next PowerMachine::answered(Context& context, const CommandAnswere
   if (answer.refusal == ports::RefusalKind::too_late) return {};
   switch (answer.kind) {
     case ReplyKind::accepted:
+    case ReplyKind::starting:
     case ReplyKind::resumed: return {};
     case ReplyKind::going_down:
       suspend_notice_at_ = context.now;

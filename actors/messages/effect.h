@@ -207,7 +207,7 @@ struct SendCommand {
   }
 };
 
-/// A command that only asks. If it gets lost, the next one follows.
+/// A command that changes nothing. If it gets lost, the next one follows.
 struct Probe : SendCommand {
   static constexpr auto kKind = "probe"sv;
   static constexpr bool kConsequences = false;

@@ -178,7 +178,7 @@ void Alerts::take_vm(Instant now, const Change& change) {
   }
   if (is_gone && code == lost) raise(AlertKind::lost, change, now, now);
   if (!is_gone) clear(AlertKind::lost, change.id, change.reason);
-  if (code == runs_on_both) raise(AlertKind::twice, change, now, now);
+  if (code == runs_on_both || code == shares_disk) raise(AlertKind::twice, change, now, now);
   if (old_cause_is_gone(change)) clear(AlertKind::twice, change.id, change.reason);
   if (is_gone || code == snapshots_restored) clear(AlertKind::snapshots, change.id, change.reason);
   if (!is_gone && code == snapshots_not_restored) raise(AlertKind::snapshots, change, now, now);

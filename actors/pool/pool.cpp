@@ -25,7 +25,8 @@ Place place_of(const Vm& known) {
           .unread = !known.requirements,
           .slot = vm.slot(),
           .asks_at = vm.asks_at(),
-          .free_at = vm.free_at()};
+          .free_at = vm.free_at(),
+          .disks = known.attachments.disks};
 }
 
 const std::vector<std::string>& labels_of(const Vm& vm) {
@@ -131,6 +132,13 @@ std::set<VmId> Pool::pending(reactor::Instant now) const {
   for (auto next = pending_.begin(); next != pending_.end() && next->first <= now; ++next)
     out.insert(next->second);
   return out;
+}
+
+std::optional<VmId> Pool::other_writer(const std::string& disk, const VmId& but) const {
+  for (auto next = writers_.lower_bound({disk, {}}); next != writers_.end() && next->first == disk;
+       ++next)
+    if (next->second != but && connected(vms.at(next->second).actor.host())) return next->second;
+  return std::nullopt;
 }
 
 std::int64_t Pool::needed_by(const Host& host) {
@@ -346,6 +354,8 @@ void Pool::set_indexed(const VmId& id, const Place& place, bool indexed) {
   };
   in(by_state_[slot(place.state)], id);
   slots_[static_cast<std::size_t>(place.slot)] += indexed ? 1 : -1;
+  for (const std::string& disk : place.disks)
+    in(writers_, std::pair{disk, id});
   if (place.flaps) in(flapping_, id);
   if (place.asks_at) in(pending_, std::pair{*place.asks_at, id});
   if (Host* target = find(place.target)) in(target->use.coming, id);

@@ -168,6 +168,7 @@ struct Place {
   Slot slot = Slot::none;
   std::optional<reactor::Instant> asks_at;
   reactor::Instant free_at{};
+  std::vector<std::string> disks;
   friend bool operator==(const Place&, const Place&) = default;
 };
 
@@ -287,6 +288,8 @@ struct Pool {
   std::int64_t slots(Slot slot) const { return slots_[static_cast<std::size_t>(slot)]; }
   /// VMs that move back and forth too often.
   const std::set<VmId>& flapping() const { return flapping_; }
+  /// Another VM that writes to this shared disk, on a host that answers.
+  std::optional<VmId> other_writer(const std::string& disk, const VmId& but) const;
   /// Number of VMs that wait in an admission queue.
   std::size_t in_admission_queues() const {
     return in_state(VmState::pending).size() - pending_.size();
@@ -368,6 +371,7 @@ struct Pool {
   std::array<std::set<VmId>, names(VmState{}).size()> by_state_;
   std::array<std::int64_t, names(Slot{}).size()> slots_{};
   std::set<VmId> flapping_;
+  std::set<std::pair<std::string, VmId>> writers_;       ///< of each shared disk
   std::set<std::pair<reactor::Instant, VmId>> pending_;  ///< sorted by when each VM asks again
   std::vector<const Host*> in_order_;
 };

@@ -266,6 +266,28 @@ std::string why_not_create(const Pool& pool, const VmId& vm, const std::string& 
   return {};
 }
 
+std::optional<Twin> twin_of(const Pool& pool, const HostId& here, const ports::InventoryVm& vm) {
+  for (const auto& [id, copy] : pool.inventory.at(vm.vm).copies)
+    if (id != here && pool.connected(id) && (runs_here(copy.state) || runs_in_part(copy.state)) &&
+        !copy.is_superseded())
+      return Twin{vm.vm, id, "it already runs on " + id.text};
+  for (const auto& [id, host] : pool.hosts) {
+    const auto same = host.use.names.lower_bound({vm.name, {}});
+    if (id != here && host.actor.connected() && same != host.use.names.end() &&
+        same->first == vm.name && same->second != vm.vm)
+      return Twin{same->second, id, "a VM with this name already runs on " + id.text};
+  }
+  for (const std::string& disk : vm.attachments.disks) {
+    const auto other = pool.other_writer(disk, vm.vm);
+    const HostId there = other ? pool.vms.at(*other).actor.host() : here;
+    if (there != here)
+      return Twin{*other, there,
+                  as_name(pool.name_of_vm(*other)) + " on " + there.text +
+                      " already writes to its disk " + in_quotes(disk)};
+  }
+  return std::nullopt;
+}
+
 Reason why_alone(const Pool& pool, const Host& host, const VmId& id) {
   using enum ReasonCode;
   const VmEntry& vm = pool.inventory.at(id);

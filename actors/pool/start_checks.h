@@ -45,6 +45,15 @@ std::string why_not_stop(const Pool& pool, const VmId& vm);
 /// Why the VM cannot be created: the pool may already have its name or UUID. Empty: it can.
 std::string why_not_create(const Pool& pool, const VmId& vm, const std::string& name);
 
+struct Twin {
+  VmId vm;
+  HostId host;
+  std::string why;  ///< for people
+};
+/// A running VM with the UUID, the name or a disk of one that libvirt is about to start on `here`.
+/// Only other hosts count, and only if they answer.
+std::optional<Twin> twin_of(const Pool& pool, const HostId& here, const ports::InventoryVm& vm);
+
 /// The advice about an incomplete copy that no migration explains.
 Reason why_alone(const Pool& pool, const Host& host, const VmId& id);
 

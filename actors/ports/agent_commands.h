@@ -14,15 +14,16 @@ using namespace std::string_view_literals;
 enum class CommandKind {
   suspend,  ///< go to sleep, in the given mode
   cancel,
-  ack,           ///< the controller has received the reply `going_down`
-  identify,      ///< write new host info
-  end_incoming,  ///< close the connection of a VM that waits for a source that is gone
-  probe,         ///< report the state of disks, networks and other resources
-  end_autostart  ///< take a VM off the list of those that wait for their start; has no reply
+  ack,            ///< the controller has received the reply `going_down`
+  identify,       ///< write new host info
+  end_incoming,   ///< close the connection of a VM that waits for a source that is gone
+  probe,          ///< report the state of disks, networks and other resources
+  end_autostart,  ///< take a VM off the list of those that wait for their start; has no reply
+  judge_start     ///< the answer to libvirt's hook; has no reply
 };
 constexpr auto names(CommandKind) {
-  return std::array{"suspend"sv,      "cancel"sv, "ack"sv,          "identify"sv,
-                    "end_incoming"sv, "probe"sv,  "end_autostart"sv};
+  return std::array{"suspend"sv,      "cancel"sv, "ack"sv,           "identify"sv,
+                    "end_incoming"sv, "probe"sv,  "end_autostart"sv, "judge_start"sv};
 }
 
 enum class SleepMode {
@@ -44,13 +45,14 @@ struct AgentCommand {
   std::optional<reactor::Duration> wake_after{};
   /// suspend: refuse it if somebody typed in a terminal of the host within this time
   std::optional<reactor::Duration> manual_grace{};
-  std::optional<VmId> vm{};  ///< only for end_incoming and end_autostart
+  std::optional<VmId> vm{};  ///< only for end_incoming, end_autostart and judge_start
   std::optional<Probe> probe{};
-  std::optional<SleepMode> mode{};  ///< suspend: how the host sleeps; none: to RAM
+  std::optional<SleepMode> mode{};         ///< suspend: how the host sleeps; none: to RAM
+  std::optional<std::string> objection{};  ///< judge_start: why the VM must not start
   static void fields(auto& archive, auto& self) {
     archive("command", self.kind)("boot", self.boot)("epoch", self.epoch)("ttl_ms", self.ttl);
     archive("of", self.of)("wake_after_ms", self.wake_after)("manual_grace_ms", self.manual_grace);
-    archive("vm", self.vm)("probe", self.probe)("mode", self.mode);
+    archive("vm", self.vm)("probe", self.probe)("mode", self.mode)("objection", self.objection);
   }
 };
 

@@ -139,9 +139,9 @@ inline bool is_other_machine(const HostInfo& info, const std::string& machine) {
   return !own.empty() && !machine.empty() && own != machine;
 }
 
-enum class ReplyKind { accepted, refused, going_down, resumed };
+enum class ReplyKind { accepted, refused, going_down, resumed, starting };
 constexpr auto names(ReplyKind) {
-  return std::array{"accepted"sv, "refused"sv, "going_down"sv, "resumed"sv};
+  return std::array{"accepted"sv, "refused"sv, "going_down"sv, "resumed"sv, "starting"sv};
 }
 
 enum class RefusalKind { none, in_use, stale_command, unable, not_now, person, too_late };
@@ -163,10 +163,12 @@ struct Reply {
   reactor::Duration slept{};           ///< in `resumed`: how long the host slept
   std::optional<VmId> vm{};            ///< the VM that the command named, if any
   std::optional<ProbeResult> probe{};  ///< in `accepted`: the answer to a probe
+  /// In `starting`, which answers no command: libvirt's hook asks whether this VM may start.
+  std::optional<InventoryVm> start{};
   static void fields(auto& archive, auto& self) {
     archive("host", self.host)("command", self.command)("reply", self.kind);
     archive("refusal", self.refusal)("detail", self.detail)("slept_ms", self.slept)("vm", self.vm);
-    archive("probe", self.probe);
+    archive("probe", self.probe)("start", self.start);
   }
 };
 

@@ -118,9 +118,11 @@ struct Attachments {
   static constexpr std::size_t kMax = 8;   ///< of each list; the target check finds the others
   std::vector<std::string> backends{};     ///< see ResourceStatus::backend; sorted
   std::vector<ResourceStatus> blockers{};  ///< local resources, and files that were deleted
+  std::vector<std::string>
+      disks{};  ///< shared disks that only this VM may write; equal on all hosts
   friend bool operator==(const Attachments&, const Attachments&) = default;
   static void fields(auto& archive, auto& self) {
-    archive("backends", self.backends)("blockers", self.blockers);
+    archive("backends", self.backends)("blockers", self.blockers)("disks", self.disks);
   }
 };
 

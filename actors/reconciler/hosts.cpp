@@ -286,7 +286,7 @@ void Hosts::take(const input::Disconnected& event) {
 }
 
 void Hosts::take(const input::AgentReply& event) {
-  if (event.reply.probe || event.reply.vm) return;
+  if (event.reply.probe || event.reply.vm || event.reply.start) return;
   tell(event.reply.host, [&](HostActor& host) { host.take(turn(), event.reply); });
 }
 

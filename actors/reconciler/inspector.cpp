@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "actors/base/json_text.h"
+#include "actors/base/text.h"
 
 namespace actors {
 
@@ -142,10 +143,29 @@ void Inspector::judge(const VmId& id) {
   vms_.tell(id, Movable{std::move(why)});
 }
 
+std::optional<Reason> Inspector::find_shared_disk(const VmId& id, const Vm& vm) {
+  if (vm.attachments.disks.empty() || !pool_.connected(vm.actor.host())) return std::nullopt;
+  for (const std::string& disk : vm.attachments.disks)
+    if (const auto other = pool_.other_writer(disk, id)) {
+      sharing_.insert({id, *other});
+      return Reason{shares_disk,
+                    {},
+                    pool_.vms.at(*other).actor.host().text,
+                    as_name(pool_.name_of_vm(*other)) + " (" + other->text() + ")"};
+    }
+  return std::nullopt;
+}
+
+void Inspector::tick() {
+  for (const VmId& vm : std::exchange(sharing_, {}))
+    if (pool_.vms.contains(vm)) judge(vm);
+}
+
 std::optional<Reason> Inspector::why_unmovable(const VmId& id, Vm& vm) {
   const HostId before = std::exchange(vm.alternative, {});
   if (const auto other = duplicate_on(pool_.inventory.at(id)))
     return Reason{.code = runs_on_both, .about = vm.actor.host().text, .detail = other->text};
+  if (auto why = find_shared_disk(id, vm)) return why;
   if (vm.manual_action == broken_by_owner) return Reason{.code = broken_by_owner};
   if (pool_.is_in_repair(id)) return Reason{.code = in_repair};
   if (is_excluded(pool_.settings, id, vm)) return Reason{.code = excluded};

@@ -29,18 +29,25 @@ class Inspector {
   /// The VMs about which the host's agent reports something new.
   void judge_listed(const Host& host);
 
-  static void fields(auto& archive, auto& self) { archive("unplaceable", self.unplaceable_); }
+  /// The VMs that share a disk, because the other VM may have ended.
+  void tick();
+
+  static void fields(auto& archive, auto& self) {
+    archive("unplaceable", self.unplaceable_)("sharing", self.sharing_);
+  }
 
  private:
   void send(Host& host);
   void learn(Host& host, const ports::Inspection& inspection);
   void learn_cpus(Host& from, const std::vector<ports::GuestCpu>& cpus);
+  std::optional<Reason> find_shared_disk(const VmId& id, const Vm& vm);
   std::optional<Reason> why_unmovable(const VmId& id, Vm& vm);
   std::optional<std::string> find_alternative(const VmId& id, Vm& vm);
 
   TurnContext& context_;
   Pool& pool_;
   Vms& vms_;
+  std::set<VmId> sharing_;
   std::set<VmId> unplaceable_;  ///< each other host has its own reason against them
 };
 

@@ -92,6 +92,7 @@ void Reconciler::reconcile(bool changed) {
     cloud_.tick();
     migrations_.tick();
     restorer_.tick();
+    inspector_.tick();
     vms_.tick();
     recorder_.tick();
     moves_.expire_queue();

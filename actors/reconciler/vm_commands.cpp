@@ -110,6 +110,24 @@ void VmCommands::take(const input::StatusRead& event) {
   tell(*host, event.vm, SizeRead{event.status->max_memory});
 }
 
+// The twin may have ended a moment ago. So we look, and the hook asks again before it refuses.
+void VmCommands::take(const input::AgentReply& event) {
+  const auto& vm = event.reply.start;
+  const Host* host = vm ? pool_.find(event.reply.host) : nullptr;
+  if (!host) return;
+  ports::AgentCommand answer{ports::CommandKind::judge_start,
+                             host->actor.boot(),
+                             host->actor.epoch_for(context_.epoch),
+                             ports::kProbeTimeout,
+                             {}};
+  answer.vm = vm->vm;
+  if (const auto twin = twin_of(pool_, host->name(), *vm)) {
+    answer.objection = twin->why;
+    context_.ask(effect::ReadStatus{twin->host, twin->vm});
+  }
+  context_.ask(effect::Probe{{host->name(), std::move(answer)}});
+}
+
 void VmCommands::go_on(Host& host) {
   for (auto next = host.starts.begin(); next != host.starts.end();) {
     const VmId vm = next++->first;  // tell() may erase this start

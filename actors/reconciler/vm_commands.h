@@ -17,6 +17,7 @@ class VmCommands {
   void take(const input::StartAsked& event);
   void take(const input::StopAsked& event);
   void take(const input::StatusRead& event);
+  void take(const input::AgentReply& event);
   void take(const input::ActDone& event);
   void take(const input::InfoRead& event);
 

@@ -25,7 +25,8 @@ bool has_target(VmState state) {
 
 /// Returns the reason's code if it raises an alert.
 std::optional<ReasonCode> alarm_in(const std::optional<Reason>& why) {
-  const bool alarms = why && (why->code == runs_on_both || why->code == broken_by_owner);
+  const bool alarms = why && (why->code == runs_on_both || why->code == shares_disk ||
+                              why->code == broken_by_owner);
   return alarms ? std::optional{why->code} : std::nullopt;
 }
 

@@ -46,7 +46,8 @@ std::string fault_of(const InventoryVm& vm) {
   if (vm.vcpus < 1 || vm.vcpus > kMaxVcpus) return where + "vcpus: " + std::to_string(vm.vcpus);
   if (!amount_ok(vm.max_memory.count)) return where + "max_memory_kib: out of range";
   if (vm.unmovable && !is_text(*vm.unmovable)) return where + "unmovable: not printable";
-  if (std::max(vm.attachments.blockers.size(), vm.attachments.backends.size()) > Attachments::kMax)
+  if (std::max({vm.attachments.blockers.size(), vm.attachments.backends.size(),
+                vm.attachments.disks.size()}) > Attachments::kMax)
     return where + "attachments: too many";
   return {};
 }
@@ -89,9 +90,11 @@ Result<AgentCommand> decode_command(const Value& fields) {
   if (command.ok() && command.value().of && !is_stream_id(command.value().of->text))
     return malformed("command", "of: no entry id: " + command.value().of->text);
   const bool needs_vm = command.ok() && (command.value().kind == CommandKind::end_incoming ||
-                                         command.value().kind == CommandKind::end_autostart);
+                                         command.value().kind == CommandKind::end_autostart ||
+                                         command.value().kind == CommandKind::judge_start);
   if (command.ok() && command.value().vm.has_value() != needs_vm)
-    return malformed("command", "vm: of an end_incoming or end_autostart, and only there");
+    return malformed("command",
+                     "vm: of an end_incoming, end_autostart or judge_start, and only there");
   if (command.ok() &&
       command.value().probe.has_value() != (command.value().kind == CommandKind::probe))
     return malformed("command", "probe: missing, not understood, or in another kind of command");
@@ -108,7 +111,9 @@ Result<Reply> decode_reply(const Value& fields) {
   auto read = unflatten<Reply>(fields, "reply");
   if (!read.ok()) return read;
   Reply reply = read.value();
-  if (reply.command.text == "-" && reply.kind == ReplyKind::resumed) reply.command.text.clear();
+  if (reply.command.text == "-" &&
+      (reply.kind == ReplyKind::resumed || reply.kind == ReplyKind::starting))
+    reply.command.text.clear();
   if (!reply.command.text.empty() && !is_stream_id(reply.command.text))
     return malformed("reply", "command: no entry id: " + reply.command.text);
   return reply;

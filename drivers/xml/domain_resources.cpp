@@ -1,5 +1,7 @@
 #include "drivers/xml/domain_resources.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <filesystem>
 #include <set>
@@ -191,6 +193,25 @@ std::vector<Resource> read_snapshot_resources(std::string_view xml) {
   std::vector<Resource> out;
   for (const std::string& file : texts_at(xml, "domainsnapshot/memory/@file"))
     out.push_back({ResourceKind::path, file});
+  return out;
+}
+
+// Two definitions may list the servers in another order. A server on each host is not shared.
+std::vector<std::string> read_network_disks(std::string_view xml) {
+  pugi::xml_document document;
+  document.load_buffer(xml.data(), xml.size());
+  std::vector<std::string> out;
+  for (const auto& found :
+       document.select_nodes("domain/devices/disk[not(readonly or shareable or transient or "
+                             "@device='cdrom')]/source[@protocol and not(host/@socket)]")) {
+    const xml_node source = found.node();
+    const auto hosts = texts_at(source, "host/@name");
+    const std::string protocol = attribute(source, "protocol");
+    std::string server = hosts.empty() ? "" : std::ranges::min(hosts);
+    if (is_on_every_host(server)) continue;
+    if (protocol == "nbd") server = servers_of(source);  // an export may have only a port
+    out.push_back(fmt::format("{}://{}/{}", protocol, server, attribute(source, "name")));
+  }
   return out;
 }
 

@@ -101,6 +101,7 @@ struct World::Run final : drivers::sim::AgentOutlet {
     info.facts->duties = hosts[info.host].duties;
     for (auto& one : info.vms) {
       one.unmovable = vms[one.vm].unmovable;
+      one.attachments.disks = vms[one.vm].disks;
       add_use(one.vm, info.uses);
     }
     models->store().write(std::move(info));

@@ -28,7 +28,7 @@ struct HostQuirks {
 struct VmQuirks {
   std::optional<std::string> unmovable;
   std::string machine = "pc";
-  std::vector<std::string> labels;
+  std::vector<std::string> labels, disks;
   std::optional<actors::ports::UseKind> use;  ///< as the agent of its host sees it
   bool hidden = false;                        ///< from its host's samples
   bool locked = false;                        ///< the storage refuses the lock of its disk

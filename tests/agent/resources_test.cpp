@@ -569,3 +569,34 @@ TEST_CASE_FIXTURE(WrittenPair, "services: programs that others can reach, and co
   CHECK(other_services(h1.settings()) ==
         std::vector<std::string>{"a container with minio", "smbd (port 445)"});
 }
+
+TEST_CASE_FIXTURE(WrittenPair,
+                  "disks: only those count that are shared, written and not shareable") {
+  const auto disks = [&](Text inside) {
+    return attachments("<domain><name>a</name><devices><disk>" + inside +
+                       "</disk></devices></domain>")
+        .disks;
+  };
+  const std::string file = "<source file='/srv/shared/vm.qcow2'/>";
+  h1.file("/local.img");
+  CHECK(disks(file) == std::vector<std::string>{"10.0.0.9:/vms/vm.qcow2"});
+  CHECK(disks("<source pool='images' volume='vm.qcow2'/>") == disks(file));
+  CHECK(disks("<source protocol='rbd' name='vms/a'><host name='m2'/><host name='m1'/></source>") ==
+        std::vector<std::string>{"rbd://m1/vms/a"});
+  CHECK(disks(file + "<shareable/>").empty());
+  CHECK(disks(file + "<readonly/>").empty());
+  CHECK(disks("<source file='/local.img'/>").empty());
+  CHECK(disks("<source protocol='nbd'><host name='localhost'/></source>").empty());
+}
+
+TEST_CASE_FIXTURE(WrittenPair, "pacemaker: its configuration names the definitions of its VMs") {
+  h1.file("/var/lib/pacemaker/cib/cib.xml",
+          "<cib><primitive type='VirtualDomain'><instance_attributes><nvpair name='config' "
+          "value='/srv/shared/db.xml'/></instance_attributes></primitive></cib>");
+  h1.file("/srv/shared/db.xml", "<domain><name>db</name></domain>");
+  Prober prober{h1.settings()};
+  Inspection inspection{prober, h1.libvirt.get()};
+  CHECK(inspection.summary({"<domain><name>db</name></domain>", ""}).value().unmovable ==
+        "managed by Pacemaker");
+  CHECK_FALSE(inspection.summary({"<domain><name>web</name></domain>", ""}).value().unmovable);
+}

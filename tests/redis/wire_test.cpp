@@ -391,7 +391,7 @@ TEST_CASE("host info: written and read back: the same, with 4096 VMs too") {
   }
 }
 
-const std::string kNoAttachments = R"(,"attachments":{"backends":[],"blockers":[]})";
+const std::string kNoAttachments = R"(,"attachments":{"backends":[],"blockers":[],"disks":[]})";
 
 TEST_CASE("host info: never said: refused; garbage: malformed, and the error says where") {
   CHECK(decode_info(as_value({})).error().code == Errc::refused);

@@ -200,6 +200,7 @@ void Agent::follow(const ReceivedCommand& heard) {
     case CommandKind::end_autostart:
       end_autostart(settings_.state_dir, *heard.command.vm);
       return look_at_inventory();
+    case CommandKind::judge_start: return;  // the hook reads it
     case CommandKind::identify: break;
   }
   if (watch_.known()) renew_info();

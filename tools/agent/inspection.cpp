@@ -16,6 +16,8 @@ namespace {
 
 using actors::ports::Attachments;
 
+constexpr const char* kOfPacemaker = "managed by Pacemaker";
+
 // Only the controller knows whether it may ask the VM's manager for a migration.
 std::optional<std::string> first_blocker(const std::string& definition) {
   if (const auto facts = drivers::xml::read_domain(definition))
@@ -81,14 +83,34 @@ struct QemuProcess {
 
 }  // namespace
 
+// An inode number is unique only within its file system, so the file's name counts, too.
+std::vector<std::string> exclusive_disks(const std::string& xml,
+                                         const std::vector<ResourceStatus>& probed) {
+  std::vector<std::string> out = drivers::xml::read_network_disks(xml);
+  const std::vector<Resource> images = drivers::xml::read_images(xml);
+  for (const ResourceStatus& status : probed) {
+    const Resource& disk = status.resource;
+    if (!disk.writable || disk.shareable || status.identity.empty() || is_local(status.condition) ||
+        !std::ranges::binary_search(images, disk))
+      continue;
+    const bool by_inode = status.identity.find(" inode ") != std::string::npos;
+    out.push_back(by_inode ? disk.id.substr(disk.id.rfind('/') + 1) + ", " + status.identity
+                           : status.identity);
+  }
+  out.resize(std::min(out.size(), Attachments::kMax));
+  return out;
+}
+
 std::optional<actors::ports::InventoryVm> Inspection::summary(const Definitions& vm) {
   const auto facts = drivers::xml::read_domain(vm.running);
   if (!facts) return std::nullopt;
-  Attachments attachments;
   std::set<std::string> backends;
   for (const Resource& resource : drivers::xml::read_resources(vm.running))
     if (is_backend(resource.kind)) backends.insert(resource.id);
-  for (ResourceStatus& status : probe(vm, facts->requirements.name, may_block, Content::unread)) {
+  std::vector<ResourceStatus> probed =
+      probe(vm, facts->requirements.name, may_block, Content::unread);
+  Attachments attachments{.disks = exclusive_disks(vm.running, probed)};
+  for (ResourceStatus& status : probed) {
     if (!status.backend.empty()) backends.insert(status.backend);
     if (blocks(status) && attachments.blockers.size() < Attachments::kMax)
       attachments.blockers.push_back(std::move(status));
@@ -96,7 +118,8 @@ std::optional<actors::ports::InventoryVm> Inspection::summary(const Definitions&
   attachments.backends.assign(backends.begin(), backends.end());
   attachments.backends.resize(std::min(backends.size(), Attachments::kMax));
   const actors::ports::VmRequirements& requirements = facts->requirements;
-  return {{requirements.vm, requirements.name, facts->vcpus, requirements.memory, why_unmovable(vm),
+  return {{requirements.vm, requirements.name, facts->vcpus, requirements.memory,
+           pacemaker_.manages(requirements.name) ? kOfPacemaker : why_unmovable(vm),
            std::move(attachments)}};
 }
 
@@ -106,7 +129,7 @@ actors::ports::ProbeResult Inspection::all_of(const Definitions& vm) {
   return {
       .resources = probe(
           vm, facts->requirements.name, [](const Resource&) { return true; }, Content::checksum),
-      .unmovable = why_unmovable(vm)};
+      .unmovable = pacemaker_.manages(facts->requirements.name) ? kOfPacemaker : why_unmovable(vm)};
 }
 
 // Ignores a resource of the next start if this host lacks it, too.

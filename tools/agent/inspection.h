@@ -7,6 +7,7 @@
 #include <set>
 
 #include "actors/ports/facts.h"
+#include "tools/agent/pacemaker.h"
 #include "tools/agent/prober.h"
 
 namespace tools::agent {
@@ -15,6 +16,10 @@ struct Definitions {
   std::string running, next_start;       ///< domain XML
   std::vector<std::string> snapshots{};  ///< XML of its external snapshots
 };
+
+/// Attachments::disks of a VM with this definition. `probed` has its images, and may have more.
+std::vector<std::string> exclusive_disks(const std::string& xml,
+                                         const std::vector<ResourceStatus>& probed);
 
 class Inspection {
  public:
@@ -32,6 +37,7 @@ class Inspection {
 
   Prober& prober_;
   virConnectPtr libvirt_;
+  Pacemaker pacemaker_{prober_};
 };
 
 }  // namespace tools::agent

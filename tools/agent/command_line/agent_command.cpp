@@ -16,6 +16,7 @@
 #include "tools/agent/agent.h"
 #include "tools/agent/command_line/options.h"
 #include "tools/agent/membership.h"
+#include "tools/agent/start_check.h"
 #include "tools/base/command.h"
 
 namespace tools::agent {
@@ -38,7 +39,7 @@ Exit codes: 0 ended by a signal, 1 could not start, 2 wrong options.)";
 struct Options {
   AgentSettings settings;
   std::string config, capacity_cores, suspend_command;
-  bool join = false, renew = false, leave = false;
+  bool join = false, renew = false, leave = false, check_start = false;
 };
 
 /// "0.8" -> 800. None: the text is not a number from 0.001 to 10000 with at most three decimals.
@@ -137,6 +138,9 @@ void add_options(CLI::App& app, Options& options) {
   app.add_flag("--renew", options.renew,
                "Fetch a new certificate for libvirt if it is time, and end")
       ->configurable(false);
+  app.add_flag("--check-start", options.check_start,
+               "For libvirt's hook: read a VM's XML, and end with 3 if it runs on another host")
+      ->configurable(false);
   app.allow_config_extras(CLI::config_extras_mode::error);
   app.footer(kFooter);
 }
@@ -168,6 +172,7 @@ int run(const Options& options) {
   if (settings.address.empty()) settings.address = settings.host.text;
   settings.suspend_command = words(options.suspend_command);
   if (!options.capacity_cores.empty()) settings.capacity = {*mcores(options.capacity_cores)};
+  if (options.check_start) check_start(settings, {std::istreambuf_iterator{std::cin}, {}});
   if (options.renew) return exit_code_of(renew_certificate(settings));
   return run_agent(settings);
 }

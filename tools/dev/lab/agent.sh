@@ -45,10 +45,13 @@ agent_in_host() {
   # All hosts share the kernel's own boot_id; /run is new at each boot of a host.
   [ -s "$home/run/nemuri/boot_id" ] ||
     cat /proc/sys/kernel/random/uuid >"$home/run/nemuri/boot_id" || return 1
+  local agent=("$NEMURI" agent
+    --host "$name" --pool lab --redis "$(controller_address):7379" --redis-user "agent-$name"
+    --redis-password-file "$LAB/nemuri/secrets/agent-$name" --libvirt qemu:///system
+    --address "$address" --migration-address "$address" --capacity-cores "$(cat "$home/capacity")"
+    --boot-id-file /run/nemuri/boot_id --cgroup /run/nemuri/cgroup --state-dir "$AGENT_STATE" "${suspend[@]}")
+  # For libvirt's hook, which names an agent.ini.
+  printf '#!/bin/bash\nexec %s--check-start\n' "$(printf '%q ' "${agent[@]}")" | install -m 755 /dev/stdin "$home/run/bin/nemuri-agent"
   # shellcheck disable=SC2016 # $$, $0 and $@ are for the shell inside
-  in_host "$host" env "PATH=/run/bin:$PATH" setsid sh -c 'echo $$ >/run/nemuri/agent.pid; exec "$0" "$@"' "$NEMURI" agent \
-    --host "$name" --pool lab --redis "$(controller_address):7379" --redis-user "agent-$name" \
-    --redis-password-file "$LAB/nemuri/secrets/agent-$name" --libvirt qemu:///system \
-    --address "$address" --migration-address "$address" --capacity-cores "$(cat "$home/capacity")" \
-    --boot-id-file /run/nemuri/boot_id --cgroup /run/nemuri/cgroup --state-dir "$AGENT_STATE" "${suspend[@]}"
+  in_host "$host" env "PATH=/run/bin:$PATH" setsid sh -c 'echo $$ >/run/nemuri/agent.pid; exec "$0" "$@"' "${agent[@]}"
 }

@@ -1,0 +1,43 @@
+// Tools that make a VM again on its old host: the answer to libvirt's hook, and the alert.
+#include "tests/actors/pools.h"
+
+using namespace actors;
+
+TEST_CASE("hook: a start is refused for the UUID, name or disk of a VM on a host that answers") {
+  World world{pool_of(0, 2)};
+  world.vm("a").disks = {"nbd://nas/a"};
+  world.add("a", "s1");
+  world.run(5s);
+  const auto objection = [&](const char* host, const char* id, const char* name, const char* disk) {
+    world.give(
+        input::AgentReply{{.host = {host},
+                           .kind = ports::ReplyKind::starting,
+                           .start = ports::InventoryVm{
+                               .vm = vm_id(id), .name = name, .attachments = {.disks = {disk}}}}});
+    world.run(100ms);
+    return world.effects<effect::Probe>(host).back().command.objection.value_or("");
+  };
+  CHECK(objection("s2", "a", "x", "x") == "it already runs on s1");
+  CHECK(objection("s2", "x", "a", "x") == "a VM with this name already runs on s1");
+  CHECK(objection("s2", "x", "x", "nbd://nas/a").starts_with("a on s1 already writes"));
+  CHECK(objection("s2", "x", "x", "x") == "");
+  CHECK(objection("s1", "a", "a", "nbd://nas/a") == "");
+  world.cut_off("s1");
+  world.run(1min);
+  CHECK(objection("s2", "a", "a", "nbd://nas/a") == "");
+}
+
+TEST_CASE("twice: two VMs that write to one disk raise the alert until one of them ends") {
+  World world{pool_of(0, 2)};
+  world.vm("a").disks = world.vm("b").disks = {"nbd://nas/a"};
+  world.add("a", "s1");
+  world.add("b", "s2");
+  world.run(2min);
+  CHECK(std::ranges::count(world.reconciler().alerts().open(), AlertKind::twice, &Alert::kind) ==
+        2);
+  CHECK(world.migrations().empty());
+  world.check_replays();
+  world.shut_off("b");
+  world.run(10s);
+  CHECK(world.reconciler().alerts().open().empty());
+}
