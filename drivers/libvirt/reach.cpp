@@ -9,47 +9,6 @@
 
 namespace drivers::libvirt {
 
-namespace {
-
-constexpr const char* kTcpPort = "16509";
-constexpr const char* kTlsPort = "16514";
-
-// Splits "[::1]:16509", "host:16509" or "host" into host and port.
-Endpoint split(const std::string& authority, const std::string& usual_port) {
-  const auto user = authority.find('@');
-  const std::string place = user == std::string::npos ? authority : authority.substr(user + 1);
-  const auto bracket = place.starts_with('[') ? place.find(']') : std::string::npos;
-  const bool ipv6 = bracket != std::string::npos;
-  const auto colon = place.find(':', ipv6 ? bracket : 0);
-  const std::string host = ipv6 ? place.substr(1, bracket - 1) : place.substr(0, colon);
-  return {host, colon == std::string::npos ? usual_port : place.substr(colon + 1)};
-}
-
-// The word after the plus of "qemu+tcp://". libvirt ignores its case.
-std::string transport_of(const std::string& uri) {
-  std::string scheme = uri.substr(0, uri.find(':'));
-  for (char& c : scheme)
-    c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
-  const auto plus = scheme.find('+');
-  return plus == std::string::npos ? "tls" : scheme.substr(plus + 1);
-}
-
-}  // namespace
-
-bool is_ssh(const std::string& uri) {
-  return transport_of(uri) == "ssh";
-}
-
-std::optional<Endpoint> endpoint_of(const std::string& uri) {
-  const auto mark = uri.find("://");
-  if (mark == std::string::npos) return std::nullopt;
-  const std::string rest = uri.substr(mark + 3);
-  const std::string authority = rest.substr(0, rest.find_first_of("/?"));
-  const std::string transport = transport_of(uri);
-  if (authority.empty() || (transport != "tcp" && transport != "tls")) return std::nullopt;
-  return split(authority, transport == "tcp" ? kTcpPort : kTlsPort);
-}
-
 /// Lives on the heap until libuv has closed its socket.
 struct Reach::Question {
   Reach* reach = nullptr;  ///< null: already answered

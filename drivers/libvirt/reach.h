@@ -12,20 +12,14 @@
 #include <set>
 #include <string>
 
+#include "drivers/net/libvirt_uri.h"
 #include "reactor/resolver.h"
 
 namespace drivers::libvirt {
 
-struct Endpoint {
-  std::string host, port;
-};
-
-/// True if libvirt starts the program ssh for this URI.
-bool is_ssh(const std::string& uri);
-
-/// Where libvirt would connect by TCP or TLS. None: another transport (unix, ssh,
-/// test).
-std::optional<Endpoint> endpoint_of(const std::string& uri);
+using net::Endpoint;
+using net::endpoint_of;
+using net::is_ssh;
 
 class Reach {
  public:

@@ -39,11 +39,11 @@ LineServer::LineServer(reactor::Loop& loop, Options options, Answer answer, Conf
       flush_(loop, [this] { flush(); }) {}
 
 LineServer::~LineServer() {
-  if (listener_) remove_socket(socket_, options_.path);
+  if (listener_) os::remove_socket(socket_, options_.path);
 }
 
 reactor::Result<reactor::Unit> LineServer::open() {
-  const auto bound = bind_socket(options_.path, options_.group);
+  const auto bound = os::bind_socket(options_.path, options_.group);
   if (!bound.ok()) return bound.error();
   socket_ = bound.value();
   listener_ = new_pipe(loop_);

@@ -14,8 +14,8 @@
 #include <string>
 
 #include "drivers/local/line_client.h"
-#include "drivers/local/listening_socket.h"
 #include "drivers/local/tail_log.h"
+#include "drivers/os/listening_socket.h"
 #include "reactor/loop.h"
 
 namespace drivers::local {
@@ -61,7 +61,7 @@ class LineServer {
   TailLog log_;
   reactor::Budget budget_;
   LineClient::Setting setting_;
-  BoundSocket socket_;
+  os::BoundSocket socket_;
   reactor::Owned<uv_pipe_t> listener_;
   reactor::Timer flush_;
   bool due_ = false;  ///< the timer flush_ is started

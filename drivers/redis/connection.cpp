@@ -113,10 +113,12 @@ void Connection::connect(const std::string& address) {
     password = read.value();
   }
   replies_ = {};
-  channel_ = std::make_unique<Channel>(ChannelEvents{[this](auto bytes) { received(bytes); },
-                                                     [this](const auto& why) { drop(why); }});
-  const auto begun =
-      channel_->connect(loop_, endpoint_, server_, address, pki::certificate_in(password));
+  channel_ = std::make_unique<net::Channel>(net::ChannelEvents{
+      [this](auto bytes) { received(bytes); }, [this](const auto& why) { drop(why); }});
+  net::Destination to{endpoint_.unix_path, server_.host, address, server_.port};
+  if (endpoint_.trust == Trust::authority) to.tls = net::trusting_the_system();
+  if (endpoint_.trust == Trust::own) to.tls = net::trusting_only(pki::certificate_in(password));
+  const auto begun = channel_->connect(loop_, to);
   if (!begun.ok()) return give_up(begun.error().detail);
   state_ = State::greeting;
   endpoint_.master.empty() || redirected_ ? greet(password) : ask_sentinel(password);

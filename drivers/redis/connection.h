@@ -22,8 +22,8 @@
 #include <string_view>
 #include <vector>
 
+#include "drivers/net/channel.h"
 #include "drivers/redis/backoff.h"
-#include "drivers/redis/channel.h"
 #include "drivers/redis/endpoint.h"
 #include "drivers/redis/protocol.h"
 #include "reactor/loop.h"
@@ -133,7 +133,7 @@ class Connection {
   bool redirected_ = false;           ///< this attempt goes to such a server
   std::size_t attempts_ = 0;          ///< counts those in turn
   Connection *guide_ = nullptr, *follower_ = nullptr;
-  std::unique_ptr<Channel> channel_;
+  std::unique_ptr<net::Channel> channel_;
   ReplyReader replies_;
   std::deque<Out> out_;         ///< unanswered, oldest first
   std::vector<Failed> failed_;  ///< commands that failed; their `done` runs in the next turn

@@ -1,7 +1,7 @@
 // One connection from the network to the proxy. Only proxy.cpp uses this.
 #pragma once
 
-#include "drivers/redis/channel.h"
+#include "drivers/net/channel.h"
 #include "drivers/redis/protocol.h"
 #include "drivers/redis/proxy/proxy.h"
 
@@ -49,7 +49,7 @@ class Proxy::Client {
   Proxy& proxy_;
   const std::int64_t number_;
   const std::string ip_;
-  Channel agent_;
+  net::Channel agent_;
   CommandReader commands_;
   reactor::Timer rest_;
   std::optional<BlockedRead> blocked_;

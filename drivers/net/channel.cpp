@@ -1,4 +1,4 @@
-#include "drivers/redis/channel.h"
+#include "drivers/net/channel.h"
 
 #include <openssl/err.h>
 #include <openssl/ssl.h>
@@ -14,7 +14,7 @@
 #include "reactor/invariant.h"
 #include "reactor/resolver.h"
 
-namespace drivers::redis {
+namespace drivers::net {
 
 namespace {
 
@@ -45,14 +45,28 @@ Channel* channel_of(const uv_stream_t* stream) {
   return static_cast<Channel*>(stream->data);  // null if the channel was destroyed
 }
 
+SSL_CTX* new_client_context() {
+  SSL_CTX* out = SSL_CTX_new(TLS_client_method());
+  INVARIANT(out);
+  SSL_CTX_set_min_proto_version(out, TLS1_2_VERSION);
+  SSL_CTX_set_verify(out, SSL_VERIFY_PEER, nullptr);
+  return out;
+}
+
+int has_digest(X509_STORE_CTX* shown, void* digest) {
+  if (pki::digest_of(*X509_STORE_CTX_get0_cert(shown)) == *static_cast<std::string*>(digest))
+    return 1;
+  X509_STORE_CTX_set_error(shown, X509_V_ERR_CERT_REJECTED);
+  return 0;
+}
+
 }  // namespace
 
 /// One side of TLS, without the socket: bytes go in and out as strings.
 class Channel::Tls {
  public:
-  /// A client. With Trust::authority, only a certificate for `host` is accepted, and
-  /// with Trust::own only the one with this digest.
-  Tls(Trust trust, const std::string& host, std::string certificate);
+  /// A client of the server with this name.
+  Tls(pki::TlsContext context, const std::string& host);
   explicit Tls(SSL_CTX& server);
 
   void write(std::string_view plain) { unsent_ += plain; }
@@ -64,10 +78,9 @@ class Channel::Tls {
   Result<std::string> received(std::string_view bytes);
 
  private:
-  static int judge(X509_STORE_CTX* shown, void* self);
   Error failed() const;
 
-  const std::string certificate_;
+  const pki::TlsContext context_;
   std::unique_ptr<SSL, void (*)(SSL*)> ssl_{nullptr, SSL_free};
   std::string unsent_;
 };
@@ -94,24 +107,20 @@ Channel::Channel(ChannelEvents events) : events_(std::move(events)) {}
 
 Channel::~Channel() = default;
 
-Result<Unit> Channel::connect(reactor::Loop& loop, const Endpoint& endpoint, const HostPort& server,
-                              const std::string& address, std::string certificate) {
+Result<Unit> Channel::connect(reactor::Loop& loop, const Destination& server) {
   auto connecting = std::make_unique<Connecting>();
   connecting->request.data = connecting.get();
-  if (!endpoint.unix_path.empty()) {
-    pipe_.reset(new uv_pipe_t{});
-    uv_pipe_init(loop.uv(), pipe_.get(), 0);
-    stream_ = reinterpret_cast<uv_stream_t*>(pipe_.get());
-    stream_->data = this;
-    uv_pipe_connect(&connecting.release()->request, pipe_.get(), endpoint.unix_path.c_str(),
+  if (!server.unix_path.empty()) {
+    make_pipe(loop);
+    uv_pipe_connect(&connecting.release()->request, pipe_.get(), server.unix_path.c_str(),
                     Connecting::done);
     return Unit{};
   }
-  if (endpoint.trust != Trust::network)
-    tls_ = std::make_unique<Tls>(endpoint.trust, server.host, std::move(certificate));
+  if (server.tls) tls_ = std::make_unique<Tls>(server.tls, server.name);
   make_tcp(loop);
   Address to{};
-  if (!parse(address, server.port, to)) return Error{Errc::refused, address + ": no IP address"};
+  if (!parse(server.address, server.port, to))
+    return Error{Errc::refused, server.address + ": no IP address"};
   const int failed = uv_tcp_connect(&connecting->request, tcp_.get(), &to.any, Connecting::done);
   if (failed != 0) return Error{Errc::refused, reason_of(failed)};
   static_cast<void>(connecting.release());
@@ -124,6 +133,20 @@ void Channel::accept(reactor::Loop& loop, int fd, SSL_CTX& tls) {
   if (uv_tcp_open(tcp_.get(), fd) != 0) close(fd);  // the channel then stays silent
   busy_ = false;
   set_reading(true);
+}
+
+void Channel::accept(reactor::Loop& loop, int fd) {
+  make_pipe(loop);
+  if (uv_pipe_open(pipe_.get(), fd) != 0) close(fd);
+  busy_ = false;
+  set_reading(true);
+}
+
+void Channel::make_pipe(reactor::Loop& loop) {
+  pipe_.reset(new uv_pipe_t{});
+  uv_pipe_init(loop.uv(), pipe_.get(), 0);
+  stream_ = reinterpret_cast<uv_stream_t*>(pipe_.get());
+  stream_->data = this;
 }
 
 void Channel::make_tcp(reactor::Loop& loop) {
@@ -197,15 +220,33 @@ void Channel::heard(std::string_view bytes) {
 
 // ---- TLS
 
-Channel::Tls::Tls(Trust trust, const std::string& host, std::string certificate)
-    : certificate_(std::move(certificate)) {
-  const pki::TlsContext context{SSL_CTX_new(TLS_client_method()), SSL_CTX_free};
-  INVARIANT(context);
-  SSL_CTX_set_min_proto_version(context.get(), TLS1_2_VERSION);
-  if (trust == Trust::authority) SSL_CTX_set_default_verify_paths(context.get());
-  SSL_CTX_set_verify(context.get(), SSL_VERIFY_PEER, nullptr);
-  if (trust == Trust::own) SSL_CTX_set_cert_verify_callback(context.get(), judge, this);
-  ssl_.reset(SSL_new(context.get()));
+pki::TlsContext trusting_the_system() {
+  pki::TlsContext out{new_client_context(), SSL_CTX_free};
+  SSL_CTX_set_default_verify_paths(out.get());
+  return out;
+}
+
+// The deleter owns the digest.
+pki::TlsContext trusting_only(const std::string& digest) {
+  const auto kept = std::make_shared<std::string>(digest);
+  pki::TlsContext out{new_client_context(), [kept](SSL_CTX* context) { SSL_CTX_free(context); }};
+  SSL_CTX_set_cert_verify_callback(out.get(), has_digest, kept.get());
+  return out;
+}
+
+Result<pki::TlsContext> with_client_certificate(const std::string& authority,
+                                                const std::string& certificate,
+                                                const std::string& key) {
+  pki::TlsContext out{new_client_context(), SSL_CTX_free};
+  if (SSL_CTX_load_verify_file(out.get(), authority.c_str()) == 1 &&
+      SSL_CTX_use_certificate_chain_file(out.get(), certificate.c_str()) == 1 &&
+      SSL_CTX_use_PrivateKey_file(out.get(), key.c_str(), SSL_FILETYPE_PEM) == 1)
+    return out;
+  return Error{Errc::refused, "cannot read " + authority + ", " + certificate + " or " + key};
+}
+
+Channel::Tls::Tls(pki::TlsContext context, const std::string& host)
+    : context_(std::move(context)), ssl_(SSL_new(context_.get()), SSL_free) {
   INVARIANT(ssl_);
   if (reactor::is_address(host)) {
     X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl_.get()), host.c_str());
@@ -221,13 +262,6 @@ Channel::Tls::Tls(SSL_CTX& server) : ssl_(SSL_new(&server), SSL_free) {
   INVARIANT(ssl_);
   SSL_set_bio(ssl_.get(), BIO_new(BIO_s_mem()), BIO_new(BIO_s_mem()));
   SSL_set_accept_state(ssl_.get());
-}
-
-int Channel::Tls::judge(X509_STORE_CTX* shown, void* self) {
-  const X509* certificate = X509_STORE_CTX_get0_cert(shown);
-  if (pki::digest_of(*certificate) == static_cast<const Tls*>(self)->certificate_) return 1;
-  X509_STORE_CTX_set_error(shown, X509_V_ERR_CERT_REJECTED);
-  return 0;
 }
 
 // SSL_write_ex() always writes everything here, because a memory BIO has no size limit.
@@ -269,4 +303,4 @@ Error Channel::Tls::failed() const {
   return {Errc::refused, std::string{"TLS: "} + (why == nullptr ? "unknown error" : why)};
 }
 
-}  // namespace drivers::redis
+}  // namespace drivers::net

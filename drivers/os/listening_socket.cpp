@@ -1,4 +1,4 @@
-#include "drivers/local/listening_socket.h"
+#include "drivers/os/listening_socket.h"
 
 #include <grp.h>
 #include <sys/socket.h>
@@ -13,7 +13,7 @@
 
 #include "reactor/fd.h"
 
-namespace drivers::local {
+namespace drivers::os {
 
 namespace {
 
@@ -107,4 +107,4 @@ void remove_socket(const BoundSocket& socket, const std::string& path) {
   if (there.st_dev == socket.device && there.st_ino == socket.inode) unlink(path.c_str());
 }
 
-}  // namespace drivers::local
+}  // namespace drivers::os

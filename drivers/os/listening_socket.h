@@ -7,7 +7,7 @@
 
 #include "reactor/result.h"
 
-namespace drivers::local {
+namespace drivers::os {
 
 struct BoundSocket {
   int fd = -1;  ///< bound, not yet listening; the caller closes it
@@ -23,4 +23,4 @@ reactor::Result<BoundSocket> bind_socket(const std::string& path, const std::str
 /// Removes the socket's file, unless another process has replaced it.
 void remove_socket(const BoundSocket& socket, const std::string& path);
 
-}  // namespace drivers::local
+}  // namespace drivers::os

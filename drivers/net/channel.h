@@ -1,7 +1,7 @@
-// A stream of bytes between a Redis client and its server, over a unix socket, TCP or TLS.
+// A stream of bytes over a unix socket, TCP or TLS.
 //
-// The hiredis of Debian 12 has no TLS. So this class sends and receives the bytes on the libuv
-// loop, and hiredis only parses the replies.
+// The hiredis of Debian 12 has no TLS, and libvirt's library passes on no raw calls. So this class
+// sends and receives their bytes on the libuv loop.
 #pragma once
 
 #include <openssl/types.h>
@@ -11,12 +11,12 @@
 #include <string>
 #include <string_view>
 
-#include "drivers/redis/endpoint.h"
+#include "drivers/pki/certificate.h"
 #include "reactor/loop.h"
 #include "reactor/result.h"
 #include "reactor/uv_handle.h"
 
-namespace drivers::redis {
+namespace drivers::net {
 
 /// The owner of a Channel may destroy it inside `received` and `ended`.
 struct ChannelEvents {
@@ -26,6 +26,23 @@ struct ChannelEvents {
   std::function<std::size_t()> wanted{};
 };
 
+/// A server: either `unix_path`, or the rest.
+struct Destination {
+  std::string unix_path{};
+  std::string name{}, address{};  ///< the name in its certificate, and its IP address
+  int port = 0;
+  pki::TlsContext tls{};  ///< null: plain TCP
+};
+
+/// These make a client's context. It trusts the system's authorities, or only the certificate with
+/// this digest.
+pki::TlsContext trusting_the_system();
+pki::TlsContext trusting_only(const std::string& digest);
+/// For a client with a certificate of its own. All three are PEM files. Errors: refused.
+reactor::Result<pki::TlsContext> with_client_certificate(const std::string& authority,
+                                                         const std::string& certificate,
+                                                         const std::string& key);
+
 class Channel {
  public:
   explicit Channel(ChannelEvents events);
@@ -33,15 +50,13 @@ class Channel {
   Channel(const Channel&) = delete;
   Channel& operator=(const Channel&) = delete;
 
-  /// Begins to connect. `address` is the IP address of `server`. With Trust::own, the
-  /// server's certificate must have the digest `certificate`. Returns Errc::refused if it cannot
-  /// even begin.
-  reactor::Result<reactor::Unit> connect(reactor::Loop& loop, const Endpoint& endpoint,
-                                         const HostPort& server, const std::string& address,
-                                         std::string certificate);
+  /// Begins to connect. Returns Errc::refused if it cannot even begin.
+  reactor::Result<reactor::Unit> connect(reactor::Loop& loop, const Destination& server);
 
   /// Becomes the owner of the TCP connection `fd`, and speaks TLS there as the server.
   void accept(reactor::Loop& loop, int fd, SSL_CTX& tls);
+  /// The same for a Unix socket, without TLS.
+  void accept(reactor::Loop& loop, int fd);
 
   /// Sends the bytes now, or as soon as the channel is connected.
   void write(std::string_view bytes);
@@ -51,6 +66,7 @@ class Channel {
 
   std::size_t bytes_received() const { return received_; }  ///< so far, before decryption
   std::size_t bytes_unsent() const { return out_.size(); }
+  bool is_writing() const { return busy_; }
 
  private:
   class Tls;
@@ -59,6 +75,7 @@ class Channel {
 
   static void give_buffer(uv_handle_t* stream, std::size_t, uv_buf_t* buffer);
   static void read(uv_stream_t* stream, ssize_t size, const uv_buf_t* buffer);
+  void make_pipe(reactor::Loop& loop);
   void make_tcp(reactor::Loop& loop);
   void connected(int status);
   void flush();
@@ -75,4 +92,4 @@ class Channel {
   bool busy_ = true;  ///< connecting, or writing
 };
 
-}  // namespace drivers::redis
+}  // namespace drivers::net
