@@ -43,6 +43,8 @@ struct LibvirtSettings {
 
 /// The command socket's path is the tail socket's path plus this suffix.
 inline constexpr const char* kCommandSocketEnd = ".commands";
+/// The same for the pool's libvirt socket.
+inline constexpr const char* kLibvirtSocketEnd = ".libvirt";
 
 struct SocketSettings {
   std::string socket;     ///< empty: `state_dir`/nemuri.sock

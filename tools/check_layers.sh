@@ -47,6 +47,7 @@ room api "$below"
 room controller "$below" pool policy reconciler energy api
 room views "$below" pool policy reconciler energy api controller
 room commands "$below" pool policy reconciler api views
+room broker "$below" pool policy controller commands
 # Only one class tells each kind of actor, so that no change misses the tail or an index.
 forbid actors/reconciler '(actor|vm|admission|migration)\.on\(context_' 'use Vms::tell() or Migrations::tell()' \
   '^actors/reconciler/(vms|migrations)\.cpp:'
@@ -66,7 +67,7 @@ forbid . '#include <(CLI|spdlog)/' 'slow to compile: use tools/cli/command_line 
   '^./(tools/(agent|cli)/command_line/|drivers/os/log.cpp|tests/|build)'
 forbid tools/agent '#include "drivers/' 'an agent loads no more than it needs' \
   '"drivers/(redis/|xml/|pki/|os/|member\.h|libvirt_objects\.h)'
-for driver in redis libvirt local power energy web os config xml pki net http openstack; do
+for driver in redis libvirt gateway local power energy web os config xml pki net http openstack; do
   forbid drivers/$driver '#include "drivers/' \
     'drivers do not know one another (xml and pki are pure, os runs commands, net and http connect)' \
     "\"drivers/($driver/|settings\.h|libvirt_objects\.h|member\.h|xml/|pki/|os/|net/|http/)"

@@ -34,6 +34,7 @@ class VmId {
   /// Returns none unless `text` is a UUID as libvirt prints it: 8-4-4-4-12 lower-case hex digits.
   static std::optional<VmId> parse(std::string_view text);
   std::string text() const;
+  constexpr std::uint64_t high() const { return high_; }
   constexpr std::uint64_t low() const { return low_; }
 
   friend auto operator<=>(const VmId&, const VmId&) = default;

@@ -62,12 +62,27 @@ Result<HostId> allowed_target(const Placement& placement) {
   return refusal(host.text + ": " + text_after(host, *why));
 }
 
+// Terraform defines many VMs at once, and starts them a moment later.
+void count_new_vms(const Pool& pool, ClusterView& cluster) {
+  std::set<VmId> counted;
+  for (const Inhibitor& one : pool.inhibitors.of_vms()) {
+    const VmId& vm = *one.id.vm;
+    const auto host = pool.hosts.find(host_of(pool, one));
+    if (one.memory == Kib{} || pool.vms.contains(vm) || host == pool.hosts.end()) continue;
+    HostView* view = cluster.find(host->second);
+    if (!view || host->second.starts.contains(vm) || !counted.insert(vm).second) continue;
+    view->memory = view->memory + pool.min_memory(one.memory) + pool.settings.vm_overhead;
+    ++view->vms;
+  }
+}
+
 // On a host that the operator has named, nemuri makes room.
 Result<HostId> host_for(const Pool& pool, const ports::VmRequirements& vm, const HostId& wanted) {
   if (std::string why = why_not_create(pool, vm.vm, clean(vm.name)); !why.empty())
     return refusal(std::move(why));
   if (wanted.text.empty()) {
     ClusterView cluster{{}, pool};
+    count_new_vms(pool, cluster);
     if (const HostView* best = cluster.place(vm)) return best->host->name();
     return refusal(
         "no host that the rules allow has room for this VM; with --on HOST, nemuri tries to make "

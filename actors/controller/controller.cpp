@@ -185,6 +185,13 @@ void Controller::commands(std::vector<Input> inputs) {
   end_turn();
 }
 
+void Controller::refresh(const HostId& host, const VmId& vm, const std::function<void()>& done) {
+  ports_.hypervisor.look_up(host, vm, [=, this](const auto& result) {
+    if (result.ok()) command(input::StatusRead{host, vm, result.value()});
+    cache_->refresh(loop_.now(), reconciler_.pool(), vm, done);
+  });
+}
+
 // First drops the XML of VMs that no longer wait to be started.
 void Controller::keep_definition(const VmId& vm, std::string xml) {
   std::erase_if(definitions_, [this](const auto& kept) {

@@ -59,6 +59,10 @@ class Controller final : public ports::HypervisorListener, public ports::StoreLi
   void command(Input input) { commands({std::move(input)}); }
   /// Handles several commands in one turn.
   void commands(std::vector<Input> inputs);
+  /// Succeeds when the journal has all earlier commands, and this controller still leads.
+  void confirm(ports::Done<reactor::Unit> done) { ports_.store.commit({}, std::move(done)); }
+  /// Polls the VM on this host, gives the answer a turn, and reads its definition.
+  void refresh(const HostId& host, const VmId& vm, const std::function<void()>& done);
   /// Keeps the XML for the input::CreateAsked that follows.
   void keep_definition(const VmId& vm, std::string xml);
   /// Makes a plan for `nemuri recover`. This and definitions() need Ports::definitions.

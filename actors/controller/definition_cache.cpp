@@ -32,17 +32,27 @@ std::optional<std::string> tie_of(const Vm& vm) {
   return vm.unmovable;
 }
 
+// Until its restore, a VM that has migrated lacks its snapshots and its autostart flag.
+bool is_in_transit(const Pool& pool, const VmId& vm) {
+  return pool.is_in_repair(vm) || pool.is_migrating(vm);
+}
+
 }  // namespace
 
 std::optional<KeptDefinition> definition_of(const VmId& vm, const HostId& host,
                                             const ports::Description& description) {
   const auto& [xml, snapshots, persistent, summary] = description;
   if (!summary || summary->needs.vm != vm) return std::nullopt;
-  const auto flags =
-      std::ranges::count(snapshots, ports::SnapshotKind::autostart, &ports::VmSnapshot::kind);
+  using enum ports::SnapshotKind;
+  const auto has = [&](auto kind) {
+    return std::ranges::count(description.snapshots, kind, &ports::VmSnapshot::kind) > 0;
+  };
   return KeptDefinition{.host = host,
                         .name = clean_name(summary->needs.name),
-                        .autostart = flags > 0,
+                        .autostart = has(autostart),
+                        .persistent = persistent,
+                        .has_snapshots = has(snapshot),
+                        .has_checkpoints = has(checkpoint),
                         .xml = xml,
                         .summary = *summary};
 }
@@ -60,11 +70,15 @@ void DefinitionCache::tick(reactor::Instant now, reactor::Duration wall, const P
     if (vms.empty() || !asked_.insert(host).second) continue;
     ++begun;
     last_asked_ = host;
-    const Wanted wanted = vms.extract(vms.begin()).mapped();
-    reads_[wanted.vm] = {host, pool.inventory.at(wanted.vm).on(host).domain_id,
-                         now + read_interval(pool)};
-    read(pool, host, wanted);
+    read(now, pool, host, vms.extract(vms.begin()).value(),
+         [this, name = host] { asked_.erase(name); });
   }
+}
+
+void DefinitionCache::refresh(reactor::Instant now, const Pool& pool, const VmId& vm,
+                              const std::function<void()>& done) {
+  const auto host = source_of(pool, vm, pool.inventory.at(vm));
+  host ? read(now, pool, *host, vm, done) : done();
 }
 
 // The host that has the current definition, if that is clear. No other host may replace it.
@@ -81,36 +95,43 @@ std::optional<HostId> DefinitionCache::host_of(const VmId& id, const VmEntry& vm
 }
 
 // While the VM's host is silent, a definition on another host proves nothing.
+std::optional<HostId> DefinitionCache::source_of(const Pool& pool, const VmId& id,
+                                                 const VmEntry& vm) const {
+  auto host = host_of(id, vm);
+  if (!host || !pool.connected(*host) || is_in_transit(pool, id)) return std::nullopt;
+  return vm.runs() || !is_out_of_reach(definitions_.find(id), pool) ? host : std::nullopt;
+}
+
 void DefinitionCache::find_due(reactor::Instant now, const Pool& pool) {
   due_.clear();
   std::erase_if(reads_, [&](const auto& read) {
     return now >= read.second.again || pool.is_in_repair(read.first);
   });
   for (const auto& [id, vm] : pool.inventory.all()) {
-    const auto host = host_of(id, vm);
-    if (!host || !pool.connected(*host) || pool.is_in_repair(id)) continue;
-    if (!vm.runs() && is_out_of_reach(definitions_.find(id), pool)) continue;
+    const auto host = source_of(pool, id, vm);
+    if (!host) continue;
     const auto last = reads_.find(id);
     if (last != reads_.end() && last->second.host == *host &&
         last->second.domain_id == vm.on(*host).domain_id)
       continue;
-    const auto known = pool.vms.find(id);
-    due_[*host][id] = {id, vm.runs(),
-                       known == pool.vms.end() ? std::nullopt : tie_of(known->second)};
+    due_[*host].insert(id);
   }
 }
 
-void DefinitionCache::read(const Pool& pool, const HostId& host, const Wanted& wanted) {
-  hypervisor_.describe(host, wanted.vm, [this, &pool, host, wanted](const auto& read) {
-    asked_.erase(host);
-    auto next = read.ok() ? definition_of(wanted.vm, host, read.value()) : std::nullopt;
-    if (!next || pool.is_in_repair(wanted.vm)) return;
-    const KeptDefinition* kept = definitions_.find(wanted.vm);
-    next->runs = wanted.runs;
-    next->unmovable = kept && !wanted.runs ? kept->unmovable : wanted.unmovable;
-    if (kept && (kept->outdated_on != host || (kept->host == host && !wanted.runs)))
+void DefinitionCache::read(reactor::Instant now, const Pool& pool, const HostId& host,
+                           const VmId& vm, const std::function<void()>& done) {
+  reads_[vm] = {host, pool.inventory.at(vm).on(host).domain_id, now + read_interval(pool)};
+  hypervisor_.describe(host, vm, [=, this, &pool, runs = pool.vms.contains(vm)](const auto& read) {
+    auto next = read.ok() ? definition_of(vm, host, read.value()) : std::nullopt;
+    if (!next || is_in_transit(pool, vm)) return done();
+    const KeptDefinition* kept = definitions_.find(vm);
+    next->runs = runs;
+    if (kept) next->unmovable = kept->unmovable;
+    if (pool.vms.contains(vm)) next->unmovable = tie_of(pool.vms.at(vm));
+    if (kept && (kept->outdated_on != host || (kept->host == host && !runs)))
       next->outdated_on = kept->outdated_on;
-    (void)definitions_.put(wanted.vm, *std::move(next));
+    (void)definitions_.put(vm, *std::move(next));
+    done();
   });
 }
 

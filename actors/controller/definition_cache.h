@@ -18,6 +18,9 @@ class DefinitionCache {
 
   /// `wall`: the time since 1970.
   void tick(reactor::Instant now, reactor::Duration wall, const Pool& pool);
+  /// Reads this definition at once.
+  void refresh(reactor::Instant now, const Pool& pool, const VmId& vm,
+               const std::function<void()>& done);
   /// Saves the definitions that the steps will use, before a step removes them from their hosts.
   /// Errors: refused.
   reactor::Result<reactor::Unit> prepare(const Findings& findings);
@@ -33,21 +36,18 @@ class DefinitionCache {
     std::int64_t domain_id = 0;  ///< 0: the VM is shut off
     reactor::Instant again{};
   };
-  struct Wanted {
-    VmId vm;
-    bool runs = false;
-    std::optional<std::string> unmovable;
-  };
 
   std::optional<HostId> host_of(const VmId& id, const VmEntry& vm) const;
   void find_due(reactor::Instant now, const Pool& pool);
-  void read(const Pool& pool, const HostId& host, const Wanted& wanted);
+  std::optional<HostId> source_of(const Pool& pool, const VmId& id, const VmEntry& vm) const;
+  void read(reactor::Instant now, const Pool& pool, const HostId& host, const VmId& vm,
+            const std::function<void()>& done);
   void forget_deleted(reactor::Duration wall, const Pool& pool);
 
   ports::Hypervisor& hypervisor_;
   Definitions& definitions_;
   std::map<VmId, Read> reads_;
-  std::map<HostId, std::map<VmId, Wanted>> due_;
+  std::map<HostId, std::set<VmId>> due_;
   std::set<HostId> asked_;
   HostId last_asked_;  ///< the hosts take turns
   reactor::Instant next_scan_{};

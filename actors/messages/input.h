@@ -218,7 +218,10 @@ struct StartAsked {
   static constexpr auto kKind = "start_asked"sv;
   VmId vm;
   HostId host;
-  static void fields(auto& archive, auto& self) { archive("vm", self.vm)("host", self.host); }
+  bool by_client = false;  ///< a client of the libvirt socket makes the call, and reports ActDone
+  static void fields(auto& archive, auto& self) {
+    archive("vm", self.vm)("host", self.host)("by_client", self.by_client);
+  }
 };
 
 /// An operator creates a VM. Its definition may contain passwords, so it is not in the journal.
@@ -228,8 +231,10 @@ struct CreateAsked {
   HostId host;
   std::string name;
   Kib memory;
+  bool by_client = false;  ///< as in StartAsked
   static void fields(auto& archive, auto& self) {
     archive("vm", self.vm)("host", self.host)("name", self.name)("memory_kib", self.memory);
+    archive("by_client", self.by_client);
   }
 };
 

@@ -160,6 +160,13 @@ const Migration* Pool::migration_of(const VmId& vm) const {
   return found == migrations.end() ? nullptr : &found->second;
 }
 
+bool Pool::is_migrating(const VmId& vm) const {
+  const VmEntry& entry = inventory.at(vm);
+  const auto restore = restores.find(vm);
+  return entry.is_followed() || (entry.copies.size() > 1 && ends_of(entry)) ||
+         (entry.runs() && restore != restores.end() && restore->second.failures == 0);
+}
+
 // With overcommit, a VM counts with 110 % of what it uses, but with at least its maximum divided by
 // pack.memory_overcommit.
 Kib Pool::memory_of(const VmId& id) const {

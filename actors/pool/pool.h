@@ -300,6 +300,8 @@ struct Pool {
   /// `limits` say so.
   static std::int64_t needed_by(const Host& host);
   const Migration* migration_of(const VmId& vm) const;
+  /// True during any migration of the VM, and until nemuri has tried to restore its snapshots.
+  bool is_migrating(const VmId& vm) const;
   /// True if `repair` has steps left for the VM. nemuri then does nothing else with it.
   bool is_in_repair(const VmId& vm) const {
     return repair && std::ranges::count(repair->vms(), vm, &VmRepair::id) > 0;

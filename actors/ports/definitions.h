@@ -16,12 +16,14 @@ struct DefinitionSummary {
   std::string tie{};           ///< why the VM may not work on another host: "has UEFI variables"
   std::string disks_digest{};  ///< of all paths
   VmRequirements needs{};
+  std::int32_t vcpus = 1;
 };
 
 struct KeptDefinition {
   HostId host;  ///< where the VM last was
   std::string name{};
   bool runs = false, autostart = false;
+  bool persistent = true, has_snapshots = false, has_checkpoints = false;
   std::optional<std::string> unmovable{};  ///< as the host's agent last reported
   /// A dead host that may return with an outdated definition.
   std::optional<HostId> outdated_on{};
@@ -32,7 +34,8 @@ struct KeptDefinition {
   static void fields(auto& archive, auto& self) {
     archive("host", self.host)("name", self.name)("runs", self.runs)("autostart", self.autostart);
     archive("unmovable", self.unmovable)("outdated_on", self.outdated_on);
-    archive("gone_at_ms", self.gone_at);
+    archive("gone_at_ms", self.gone_at)("persistent", self.persistent);
+    archive("has_snapshots", self.has_snapshots)("has_checkpoints", self.has_checkpoints);
   }
 };
 

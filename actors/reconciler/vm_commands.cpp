@@ -76,11 +76,11 @@ void VmCommands::take(const input::StopAsked& event) {
 }
 
 void VmCommands::take(const input::CreateAsked& event) {
-  want(event.host, event.vm, {StartKind::create, event.name, event.memory});
+  want(event.host, event.vm, {StartKind::create, event.name, event.memory, event.by_client});
 }
 
 void VmCommands::take(const input::StartAsked& event) {
-  want(event.host, event.vm, {StartKind::start, pool_.name_of_vm(event.vm)});
+  want(event.host, event.vm, {StartKind::start, pool_.name_of_vm(event.vm), {}, event.by_client});
 }
 
 void VmCommands::want(const HostId& on, const VmId& vm, const Start& start) {
@@ -145,6 +145,7 @@ void VmCommands::tell(Host& host, const VmId& vm, const StartEvent& event) {
     case Action::wait: return;
     case Action::ask_hosts: return ask_hosts(vm);
     case Action::call_libvirt:
+      if (start.by_client()) return;
       if (start.kind() == StartKind::create) return context_.ask(effect::Create{host.name(), vm});
       return context_.ask(effect::Act{{host.name(), vm, DomainAct::start, start.name()}});
     case Action::expect_vm: return context_.may_run(vm, host);

@@ -89,14 +89,16 @@ class Start {
  public:
   Start() = default;
   /// `memory`: the VM's maximum; 0: not known yet.
-  Start(StartKind kind, std::string name, Kib memory = {})
-      : kind_(kind), name_(std::move(name)), memory_(memory) {}
+  Start(StartKind kind, std::string name, Kib memory = {}, bool by_client = false)
+      : kind_(kind), name_(std::move(name)), memory_(memory), by_client_(by_client) {}
 
   StartStep on(reactor::Instant now, const StartEvent& event);
 
   StartKind kind() const { return kind_; }
   const std::string& name() const { return name_; }
   Kib memory() const { return memory_; }
+  /// A client of the libvirt socket makes the call, with its own flags, in the phase `starting`.
+  bool by_client() const { return by_client_; }
   StartPhase phase() const { return phase_; }
   /// True if libvirt has the command, so that the start can no longer be cancelled.
   bool is_committed() const { return phase_ >= StartPhase::starting; }
@@ -106,7 +108,7 @@ class Start {
   static void fields(auto& archive, auto& self) {
     archive("kind", self.kind_)("name", self.name_)("memory_kib", self.memory_);
     archive("phase", self.phase_)("until", self.until_)("failing_since", self.failing_since_);
-    archive("waits", self.waits_);
+    archive("waits", self.waits_)("by_client", self.by_client_);
   }
 
  private:
@@ -127,6 +129,7 @@ class Start {
   StartKind kind_ = StartKind::start;
   std::string name_;
   Kib memory_;
+  bool by_client_ = false;
   StartPhase phase_ = StartPhase::wanted;
   reactor::Instant until_{};  ///< time limit of the phase
   std::optional<reactor::Instant> failing_since_;

@@ -180,9 +180,11 @@ Result<Description> describe(const Conn& conn, const VmId& vm) {
     return reactor::Error{Errc::busy, std::string{kMigrates} + ": it is left alone"};
   const std::string tried = on("reading the definition of", vm);
   const Domain domain{conn, vm};
-  constexpr unsigned kFlags = VIR_DOMAIN_XML_MIGRATABLE | VIR_DOMAIN_XML_SECURE;
+  const bool is_off = look.ok() && look.value().state == DomainState::shut_off;
+  const unsigned flags =
+      VIR_DOMAIN_XML_SECURE | (is_off ? VIR_DOMAIN_XML_INACTIVE : VIR_DOMAIN_XML_MIGRATABLE);
   auto text =
-      take_text(domain.get() != nullptr ? virDomainGetXMLDesc(domain.get(), kFlags) : nullptr);
+      take_text(domain.get() != nullptr ? virDomainGetXMLDesc(domain.get(), flags) : nullptr);
   if (text && text->size() > xml::kMaxDefinitionBytes)
     return reactor::Error{Errc::refused,
                           tried + ": it is longer than 256 KiB; shorten its metadata"};

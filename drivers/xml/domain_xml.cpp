@@ -362,7 +362,8 @@ std::optional<actors::ports::DefinitionSummary> summary_of(std::string_view xml)
   for (const pugi::xpath_node& source : sources)
     disks += (disks.empty() ? "" : " ") + actors::shell_word(source.attribute().value());
   return {{disks.empty() ? "none" : actors::clean(disks, 4'000),
-           actors::clean(tie_of(xml, facts->requirements)), digest_of(disks), facts->requirements}};
+           actors::clean(tie_of(xml, facts->requirements)), digest_of(disks), facts->requirements,
+           facts->vcpus}};
 }
 
 }  // namespace drivers::xml

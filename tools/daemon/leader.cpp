@@ -75,11 +75,13 @@ Leader::Leader(reactor::Loop& loop, RunOptions options, Daemon& daemon, PoolHost
   daemon_.set_role(this);
   daemon_.peers().lead([this] { return hosts_to_keep_off(); });
   loop_.on_tick([this] { controller_.tick(); });
+  loop_.on_tick([this] { broker_.tick(); });
   loop_.on_tick([this] { watch_standby(); });
   loop_.on_tick([this] { leave_when_done(); });
   loop_.on_turn_end([this] {
     const std::uint64_t began = uv_hrtime();
     if (controller_.end_turn()) page_.count_turn(std::chrono::nanoseconds{uv_hrtime() - began});
+    gateway_.poll();
   });
 }
 
@@ -95,6 +97,7 @@ actors::ControllerSetup Leader::setup() {
           .tail =
               [this](const api::TailLine& line) {
                 requests_.note(line);
+                broker_.note(line);
                 publish(line);
               },
           .alert = [this](const std::string& line,
@@ -111,8 +114,11 @@ void Leader::publish(const api::TailLine& change) {
 reactor::Result<reactor::Unit> Leader::open() {
   if (options_.simulate.empty()) read_settings();  // we may have started with the last good ones
   page_.open();
-  const auto admitted = daemon_.admit_hosts(drivers::redis::Missing::create);
-  return admitted.ok() ? daemon_.open() : admitted;
+  auto opened = daemon_.admit_hosts(drivers::redis::Missing::create);
+  if (opened.ok())
+    opened = gateway_.open(config_.drivers.tail_socket() + drivers::kLibvirtSocketEnd,
+                           config_.drivers.tail.operators);
+  return opened.ok() ? daemon_.open() : opened;
 }
 
 std::string Leader::answer(const std::string& request, bool may_act) {
@@ -126,7 +132,7 @@ void Leader::confirm(std::string answer, std::function<void(const std::string&)>
       "Redis has not confirmed this command, so it may be forgotten; check with nemuri status";
   if (!requests_.take_changed() || !controller_.reconciler().leads())
     return loop_.post([=] { send(answer); });
-  stream_.commit({}, [=](const auto& saved) {
+  controller_.confirm([=](const auto& saved) {
     send(saved.ok() ? answer : api::answer_line(api::Refusal{kUnconfirmed}));
   });
 }

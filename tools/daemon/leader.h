@@ -4,9 +4,11 @@
 #include <optional>
 #include <string>
 
+#include "actors/broker/broker.h"
 #include "actors/controller/controller.h"
 #include "actors/ports/relay.h"
 #include "drivers/config/config.h"
+#include "drivers/gateway/gateway.h"
 #include "drivers/local/definition_folder.h"
 #include "drivers/redis/redis_store.h"
 #include "reactor/loop.h"
@@ -28,7 +30,7 @@ class Leader final : public DaemonRole {
   Leader(const Leader&) = delete;
   Leader& operator=(const Leader&) = delete;
 
-  /// Opens the live page and both sockets. Errors: refused (a socket cannot be opened).
+  /// Opens the live page and the sockets. Errors: refused (a socket cannot be opened).
   reactor::Result<reactor::Unit> open();
   std::string answer(const std::string& request, bool may_act) override;
   void confirm(std::string answer, std::function<void(const std::string&)> send) override;
@@ -63,6 +65,8 @@ class Leader final : public DaemonRole {
   DryRun dry_run_;
   LivePage page_;
   Requests requests_;
+  actors::Broker broker_{loop_, controller_};
+  drivers::gateway::Gateway gateway_{loop_, broker_, config_.drivers.libvirt.pki_path};
   std::optional<Enrolment> enrolment_;          ///< none: no host can join
   std::optional<reactor::Instant> leaving_at_;  ///< deadline of the shutdown, once it was requested
   reactor::Instant done_at_{}, standby_watched_at_{};

@@ -1,4 +1,5 @@
 // The options and help texts of the commands that act on VMs, hosts and the pool.
+#include <filesystem>
 #include <memory>
 
 #include "tools/cli/command_line/pool_options.h"
@@ -18,6 +19,19 @@ void add_definition(CLI::App& command, DefinitionOptions& options) {
       ->required()
       ->check(CLI::ExistingFile);
   command.add_option("--on", options.request.to.text, "Host; default: nemuri chooses one");
+}
+
+void add_uri(CLI::App& app, int& exit_code) {
+  CLI::App& command = add_command(
+      app, kVms, "uri", "Prints the libvirt address of the whole pool, for virsh and other tools",
+      "Example: export LIBVIRT_DEFAULT_URI=$(nemuri uri)\n"
+      "It is for root and socket.admin_group. From another machine, write qemu+ssh://USER@MACHINE/ "
+      "instead of "
+      "qemu+unix:///, and add &proxy=netcat.");
+  on_pool(command, exit_code, Needs::controller, [](const PoolAddress& pool) {
+    const std::string socket = std::filesystem::absolute(pool.socket + drivers::kLibvirtSocketEnd);
+    return std::printf("qemu+unix:///system?socket=%s\n", socket.c_str()) < 0 ? kFailed : 0;
+  });
 }
 
 void add_create(CLI::App& app, int& exit_code) {
@@ -262,6 +276,7 @@ void add_recover(CLI::App& app, int& exit_code) {
 }  // namespace
 
 void add_operator_commands(CLI::App& app, int& exit_code) {
+  add_uri(app, exit_code);
   add_create(app, exit_code);
   add_place(app, exit_code);
   add_start(app, exit_code);

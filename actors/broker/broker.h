@@ -1,0 +1,68 @@
+// The core's side of the pool's libvirt socket. A claim is an inhibitor, and perhaps a start. So
+// all that it changes passes through the journal, like any command. Source: design.md §12.
+#pragma once
+
+#include "actors/controller/controller.h"
+#include "actors/ports/broker.h"
+
+namespace actors {
+
+class Broker final : public ports::Broker {
+ public:
+  /// The controller needs Ports::definitions.
+  Broker(const reactor::Scheduler& loop, Controller& controller)
+      : loop_(loop), controller_(controller) {}
+
+  /// Call this with each line of the tail.
+  void note(const Change& change);
+  /// Renews the inhibitors.
+  void tick();
+
+  // These are in directory.cpp.
+  bool is_ready() const override { return controller_.reconciler().synced(); }
+  std::vector<ports::PoolVm> vms() const override;
+  std::optional<ports::PoolVm> find(const VmId& vm) const override;
+  const ports::Definitions& definitions() const override { return controller_.definitions(); }
+  std::vector<HostId> hosts() const override;
+  reactor::Result<std::string> uri_of(const HostId& host) const override;
+  Ticket refresh(const HostId& host, const VmId& vm) override;
+  bool is_done(Ticket refresh) const override { return !refreshes_.contains(refresh); }
+
+  Ticket claim(ports::Claim claim) override;
+  std::optional<reactor::Result<ports::Grant>> poll(Ticket claim) override;
+  void release(Ticket claim, std::optional<reactor::Error> error) override;
+
+ private:
+  struct Open {
+    enum class Phase { queued, waiting, confirming, granted };
+    ports::Claim claim;
+    Inhibitor inhibitor;
+    Phase phase = Phase::queued;
+    std::vector<HostId> hosts{};
+    std::optional<HostId> starts_on{};
+    std::optional<reactor::Instant> stuck_since{};
+    std::optional<reactor::Error> error{};
+  };
+  /// False: the claim waits. Errors: busy (it waits a little longer), and those of poll().
+  using Step = reactor::Result<bool>;
+
+  const Pool& pool() const { return controller_.reconciler().pool(); }
+  Step advance(Ticket ticket, Open& open);
+  Step begin(Open& open);
+  Step begin_with_vm(Open& open);
+  Step begin_with_new_vm(Open& open);
+  bool is_taken(const Open& open) const;
+  std::optional<VmId> vm_like(const ports::VmRequirements& definition) const;
+  Step vm_rests(const VmId& vm) const;
+  Step find_hosts(Open& open) const;
+  void renew(Open& open);
+  std::vector<Input> graces_after(const Open& open) const;
+
+  const reactor::Scheduler& loop_;
+  Controller& controller_;
+  Ticket tickets_ = 0;
+  std::map<Ticket, Open> claims_;
+  std::set<Ticket> refreshes_;
+};
+
+}  // namespace actors

@@ -1,0 +1,97 @@
+// What clients see of the pool. None of this wakes a host or holds a VM.
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "actors/broker/broker.h"
+
+namespace actors {
+
+namespace {
+
+bool takes_calls(const Host& host) {
+  const HostState state = host.actor.state();
+  return state == HostState::awake || (host.actor.connected() && !is_usable(state));
+}
+
+// A VM without a home may be starting, or migrating since before this controller began.
+std::optional<HostId> shown_host(const VmEntry& vm) {
+  if (vm.runs()) return vm.home;
+  if (const auto ends = ends_of(vm)) return ends->source;
+  const auto active = host_where(vm, [](ports::DomainState state) { return !is_gone(state); });
+  return active ? active : last_host_of(vm);
+}
+
+// If the VMs of a silent host were missing, Terraform would make them again.
+bool may_still_exist(const Pool& pool, const ports::KeptDefinition& kept) {
+  const auto host = pool.hosts.find(kept.host);
+  return !kept.gone_at && host != pool.hosts.end() && !host->second.actor.connected() &&
+         (!is_usable(host->second.actor.state()) || host->second.actor.record().is_dead());
+}
+
+}  // namespace
+
+std::optional<ports::PoolVm> Broker::find(const VmId& vm) const {
+  const VmEntry& entry = pool().inventory.at(vm);
+  if (const auto host = shown_host(entry)) {
+    const Copy& copy = entry.on(*host);
+    return {{.id = vm,
+             .name = entry.runs() ? pool().name_of_vm(vm) : copy.name,
+             .host = *host,
+             .active = entry.runs() || !copy.is_shut_off(),
+             .paused = copy.state == ports::DomainState::paused,
+             .saved = copy.saved == SavedMemory::fresh || copy.saved == SavedMemory::outdated,
+             .migrates = pool().is_migrating(vm)}};
+  }
+  const ports::KeptDefinition* kept = definitions().find(vm);
+  if (!kept || !(may_still_exist(pool(), *kept) || pool().is_in_repair(vm))) return std::nullopt;
+  return {{vm, kept->name, kept->host, kept->runs}};
+}
+
+std::vector<ports::PoolVm> Broker::vms() const {
+  std::vector<ports::PoolVm> out;
+  const auto add = [&](const VmId& id) {
+    if (auto vm = find(id)) out.push_back(*std::move(vm));
+  };
+  for (const auto& [id, entry] : pool().inventory.all())
+    add(id);
+  for (const auto& [id, kept] : definitions().all())
+    if (!pool().inventory.all().contains(id)) add(id);
+  return out;
+}
+
+std::vector<HostId> Broker::hosts() const {
+  std::vector<const Host*> found = pool().in_order();
+  std::erase_if(found,
+                [](const Host* host) { return !host->actor.connected() || !takes_calls(*host); });
+  std::ranges::stable_sort(found, {}, [](const Host* host) {
+    return std::tuple{host->actor.in_maintenance(), host->actor.may_sleep(),
+                      host->use.residents.empty()};
+  });
+  std::vector<HostId> out(found.size());
+  std::ranges::transform(found, out.begin(), &Host::name);
+  return out;
+}
+
+reactor::Result<std::string> Broker::uri_of(const HostId& host) const {
+  const auto found = pool().hosts.find(host);
+  if (found == pool().hosts.end())
+    return reactor::Error{reactor::Errc::unreachable, host.text + " is no longer in the pool"};
+  const HostActor& actor = found->second.actor;
+  if (takes_calls(found->second)) return actor.connection().verified_uri;
+  return reactor::Error{
+      reactor::Errc::unreachable,
+      fmt::format("{0} is {1}; type `nemuri {2} {0}`", host.text, name_of(actor.state()),
+                  is_usable(actor.state()) ? "wake" : "explain")};
+}
+
+// A migration polls its hosts itself, and counts their answers.
+ports::Broker::Ticket Broker::refresh(const HostId& host, const VmId& vm) {
+  const Ticket ticket = ++tickets_;
+  if (pool().migration_of(vm)) return ticket;
+  refreshes_.insert(ticket);
+  controller_.refresh(host, vm, [this, ticket] { refreshes_.erase(ticket); });
+  return ticket;
+}
+
+}  // namespace actors

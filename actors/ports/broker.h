@@ -1,0 +1,69 @@
+// What the pool's libvirt socket asks the core: where the VMs are, and where and when a call may
+// change something. Unlike the other ports, the core implements this one, and a driver calls it.
+// No function calls back; the driver asks again at the end of each turn. Source: design.md §12.
+#pragma once
+
+#include "actors/ports/definitions.h"
+
+namespace actors::ports {
+
+/// A VM as clients see it: once, and on one host.
+struct PoolVm {
+  VmId id;
+  std::string name;
+  HostId host;  ///< during a migration, the source
+  bool active = false, paused = false;
+  bool saved = false;     ///< it has a managed save image
+  bool migrates = false;  ///< until it has its snapshots and its autostart flag again
+};
+
+/// What a call needs before it may change something.
+struct Claim {
+  enum class Kind {
+    vm,        ///< the VM rests on a host that is awake
+    start,     ///< besides, it has room there, and runs nowhere
+    host,      ///< `host` stays awake; if that is empty, any host
+    all_hosts  ///< all that nemuri can wake
+  };
+  Kind kind = Kind::vm;
+  VmId vm{};
+  /// Set instead of `vm` if the call brings XML. If the pool lacks this VM, it gets a host.
+  std::optional<VmRequirements> definition{};
+  HostId host{};
+  std::vector<std::string> files{};  ///< of a new VM; only `host` has them, unless they are shared
+  std::string who{};                 ///< for people
+};
+
+struct Grant {
+  VmId vm{};
+  std::vector<HostId> hosts{};  ///< at least one
+};
+
+class Broker {
+ public:
+  using Ticket = std::int64_t;
+  virtual ~Broker() = default;
+
+  /// False while a new controller does not know all VMs yet.
+  virtual bool is_ready() const = 0;
+  virtual std::vector<PoolVm> vms() const = 0;
+  virtual std::optional<PoolVm> find(const VmId& vm) const = 0;
+  virtual const Definitions& definitions() const = 0;
+
+  /// The hosts that take calls now. Those that are likely to stay awake come first.
+  virtual std::vector<HostId> hosts() const = 0;
+  /// The URI of such a host. Errors: unreachable, with advice.
+  virtual reactor::Result<std::string> uri_of(const HostId& host) const = 0;
+
+  virtual Ticket claim(Claim claim) = 0;
+  /// None: the claim still waits. Errors: refused, vanished (no such VM).
+  virtual std::optional<reactor::Result<Grant>> poll(Ticket claim) = 0;
+  /// Call this once for each claim, with the call's error. `refused`: nothing has changed.
+  virtual void release(Ticket claim, std::optional<reactor::Error> error) = 0;
+
+  /// Reads the VM on this host again, so that the functions above show a change.
+  virtual Ticket refresh(const HostId& host, const VmId& vm) = 0;
+  virtual bool is_done(Ticket refresh) const = 0;
+};
+
+}  // namespace actors::ports

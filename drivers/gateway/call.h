@@ -1,0 +1,80 @@
+// One call of a client, from its arrival to its reply and the end of its stream.
+#pragma once
+
+#include "drivers/gateway/events.h"
+#include "reactor/fd.h"
+#include "reactor/task.h"
+
+namespace drivers::gateway {
+
+class Call {
+ public:
+  Call(Peer& peer, Events& events, Message request);
+  ~Call() { release(); }
+  Call(Call&&) = delete;
+
+  /// True: the call is over.
+  bool poll() { return task_.poll(); }
+  /// A message of the client for this call's stream.
+  void write(Message message);
+
+ private:
+  using Claim = actors::ports::Claim;
+  using Grant = actors::ports::Grant;
+  using Reply = reactor::Task<Message>;
+  using Attempt = reactor::Task<reactor::Result<Message>>;
+  using Step = reactor::Task<reactor::Unit>;
+
+  Step run();
+  Reply answer();
+  Reply answer_alone();
+  Reply subscribe();
+  Step relay_stream();
+  Message as_reply(Message message) const;
+
+  reactor::Task<reactor::Result<Grant>> acquire(Claim claim);
+  void release();
+  /// Errors: those of Exchange::take().
+  Attempt ask(HostId host, Message call, std::optional<reactor::Duration> limit = {});
+  /// Sends the client's call under the claim, and notes its outcome.
+  Reply forward(HostId host);
+  Step wait(reactor::Duration time);
+  reactor::Instant now() const { return shared_.loop.now(); }
+
+  // These are in vm_calls.cpp.
+  Domain domain() const;
+  Reply read_vm(Message call);
+  Reply read_stats();
+  Reply change_vm();
+  reactor::Result<Claim> claim_for_vm();
+  reactor::Result<Claim> claim_for_definition();
+  Reply open_graphics();
+
+  // These are in host_calls.cpp.
+  std::optional<HostId> host_for_call();
+  Reply read_host();
+  void remember(const Message& reply);
+  Reply change_volume();
+  Reply change_all_hosts();
+  Attempt ask_by_name(HostId host);
+  Step refresh_volumes(HostId host);
+
+  Peer& peer_;
+  Events& events_;
+  Shared& shared_ = peer_.shared();
+  actors::ports::Broker& broker_ = shared_.broker;
+  Message request_;
+  const Procedure procedure_ = procedure_of(request_);
+  std::optional<actors::ports::Broker::Ticket> ticket_;
+  std::optional<reactor::Error> outcome_{
+      {reactor::Errc::refused, "the libvirt client has given up"}};
+  std::optional<Exchange> exchange_;  ///< of the last ask()
+  bool streams_ = false;
+  reactor::Fd screen_;  ///< goes to the client with the reply
+  Step task_ = run();
+};
+
+/// A read is repeated for this long if its host fails, because a host may just have gone to sleep.
+inline constexpr reactor::Duration kRetryFor{15'000}, kRetryPause{200};
+
+}  // namespace drivers::gateway

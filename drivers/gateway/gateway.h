@@ -1,0 +1,45 @@
+// The pool as one libvirt host: a Unix socket that speaks libvirt's RPC protocol, and passes each
+// call to the right host. It decides nothing: the Broker says where and when. Source: design.md
+// §12.
+#pragma once
+
+#include "drivers/gateway/call.h"
+#include "drivers/os/listening_socket.h"
+
+namespace drivers::gateway {
+
+class Gateway {
+ public:
+  /// `pki_path` is as in LibvirtSettings.
+  Gateway(reactor::Loop& loop, actors::ports::Broker& broker, std::string pki_path)
+      : shared_{loop, broker, std::move(pki_path)} {}
+  ~Gateway();
+  Gateway(Gateway&&) = delete;
+
+  /// Errors: refused (see os::bind_socket()).
+  reactor::Result<reactor::Unit> open(const std::string& path, const std::string& group);
+  /// Takes a connection over.
+  void add_client(int fd);
+  /// Does all the work. Call it at the end of each turn of the loop.
+  void poll();
+
+ private:
+  struct Session {
+    Session(Shared& shared, int fd) : peer(shared, fd) {}
+    void poll();
+    void take(Message message);
+
+    Peer peer;
+    Events events{peer};
+    std::map<std::uint32_t, Call> calls;  ///< by the client's serial
+  };
+
+  Shared shared_;
+  std::string path_;
+  os::BoundSocket socket_;
+  reactor::Fd listener_;
+  reactor::Owned<uv_poll_t> arrivals_;
+  std::list<Session> sessions_;
+};
+
+}  // namespace drivers::gateway

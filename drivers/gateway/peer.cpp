@@ -1,0 +1,101 @@
+#include "drivers/gateway/peer.h"
+
+#include <sys/socket.h>
+
+#include <algorithm>
+#include <cstring>
+
+namespace drivers::gateway {
+
+namespace {
+
+constexpr std::size_t kMaxCallBytes = 8 << 20;  // Go's client uploads 4 MiB at a time
+constexpr reactor::Duration kClientReadsWithin{30'000};
+
+std::string client_of(int fd) {
+  ucred client{};
+  socklen_t size = sizeof client;
+  getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &client, &size);
+  return "a libvirt client (pid " + std::to_string(client.pid) + ")";
+}
+
+bool pass_fd(int socket, int fd) {
+  char byte = 0;
+  iovec data{&byte, 1};
+  alignas(cmsghdr) std::array<char, CMSG_SPACE(sizeof fd)> control{};
+  msghdr message{nullptr, 0, &data, 1, control.data(), control.size(), 0};
+  cmsghdr* rights = CMSG_FIRSTHDR(&message);
+  rights->cmsg_len = CMSG_LEN(sizeof fd);
+  rights->cmsg_level = SOL_SOCKET;
+  rights->cmsg_type = SCM_RIGHTS;
+  std::memcpy(CMSG_DATA(rights), &fd, sizeof fd);
+  return sendmsg(socket, &message, MSG_NOSIGNAL) == 1;
+}
+
+}  // namespace
+
+Peer::Peer(Shared& shared, int fd)
+    : shared_(shared),
+      fd_(fd),
+      who_(client_of(fd)),
+      framer_(kMaxCallBytes),
+      flowed_at_(shared.loop.now()) {
+  channel_.emplace(net::ChannelEvents{[this](auto bytes) { framer_.add(bytes); },
+                                      [this](const auto&) { channel_.reset(); }});
+  channel_->accept(shared.loop, fd);
+}
+
+bool Peer::is_congested() const {
+  return channel_ && channel_->bytes_unsent() > kMaxUnsentBytes;
+}
+
+std::optional<Message> Peer::next() {
+  drained_ = false;
+  if (!channel_ || is_congested() || std::ranges::any_of(links_, &Link::is_congested))
+    return std::nullopt;
+  auto out = framer_.next();
+  drained_ = !out;
+  if (framer_.is_broken()) channel_.reset();
+  return out;
+}
+
+void Peer::send(const Message& message) {
+  if (channel_) channel_->write(message.bytes());
+}
+
+bool Peer::send_with_fd(const Message& message, int fd) {
+  if (!channel_ || channel_->is_writing()) return false;
+  const std::string bytes = message.bytes();
+  if (::send(fd_, bytes.data(), bytes.size(), MSG_NOSIGNAL) != std::ssize(bytes) ||
+      !pass_fd(fd_, fd))
+    channel_.reset();
+  return true;
+}
+
+Link& Peer::link_to(const HostId& host) {
+  for (Link& link : links_)
+    if (link.host() == host && !link.error()) return link;
+  return links_.emplace_back(shared_.loop, host, shared_.broker.uri_of(host), shared_.pki_path,
+                             open_flags);
+}
+
+std::optional<HostId> Peer::any_host() {
+  const std::vector<HostId> hosts = shared_.broker.hosts();
+  if (hosts.empty()) return std::nullopt;
+  if (std::ranges::count(hosts, any_host_) == 0) any_host_ = hosts.front();
+  return any_host_;
+}
+
+void Peer::settle() {
+  for (Link& link : links_) {
+    if (const auto uri = shared_.broker.uri_of(link.host()); !uri.ok())
+      link.fail(uri.error().detail);
+    link.set_reading(!is_congested());
+  }
+  links_.remove_if([](const Link& link) { return link.error() && !link.is_in_use(); });
+  if (!is_congested()) flowed_at_ = shared_.loop.now();
+  if (shared_.loop.now() - flowed_at_ > kClientReadsWithin) channel_.reset();
+  if (channel_ && std::exchange(reading_, drained_) != drained_) channel_->set_reading(drained_);
+}
+
+}  // namespace drivers::gateway

@@ -1,0 +1,69 @@
+// One client of the socket, with its links to the hosts. Moves messages, and knows no procedures.
+#pragma once
+
+#include <list>
+#include <set>
+
+#include "drivers/gateway/directory.h"
+#include "drivers/gateway/link.h"
+
+namespace drivers::gateway {
+
+/// What all clients share.
+struct Shared {
+  reactor::Loop& loop;
+  actors::ports::Broker& broker;
+  std::string pki_path;
+  Directory directory{broker};
+  /// A host sees the volumes of another one only after a refresh of its storage pools.
+  std::int64_t volume_changes = 1;
+  std::map<HostId, std::int64_t> refreshed_at{};  ///< `volume_changes` at its last refresh
+  struct Volume {
+    HostId host;
+    std::string path;
+  };
+  std::map<std::string, Volume> made{};  ///< by clients, lately; by path, and by POOL/NAME
+  /// The last answers about hosts, networks and storage, by call. They serve while all hosts sleep.
+  std::map<std::string, Message> last_answers{};
+};
+
+class Peer {
+ public:
+  /// Takes the connection over.
+  Peer(Shared& shared, int fd);
+
+  Shared& shared() const { return shared_; }
+  const std::string& who() const { return who_; }
+  std::uint32_t open_flags = 0;
+
+  /// True if the client has left, breaks the protocol, or has read nothing for 30 s.
+  bool is_gone() const { return !channel_; }
+  /// None: nothing has come, or one side must first read what it was sent.
+  std::optional<Message> next();
+  void send(const Message& message);
+  /// False: not sent, because earlier messages are still on their way.
+  bool send_with_fd(const Message& message, int fd);
+
+  /// Connects if necessary. The link stays while an Exchange uses it.
+  Link& link_to(const HostId& host);
+  std::list<Link>& links() { return links_; }
+  /// The host for calls that any host can answer. It changes only when it must. None: all sleep.
+  std::optional<HostId> any_host();
+  /// Call this after each round. It drops the links to hosts that are gone, and slows a fast side.
+  void settle();
+
+ private:
+  bool is_congested() const;
+
+  Shared& shared_;
+  int fd_;
+  std::string who_;
+  std::optional<net::Channel> channel_;
+  Framer framer_;
+  bool drained_ = true, reading_ = true;
+  reactor::Instant flowed_at_;
+  std::list<Link> links_;
+  std::optional<HostId> any_host_;
+};
+
+}  // namespace drivers::gateway

@@ -1,0 +1,209 @@
+// The calls about VMs.
+#include <libvirt/libvirt.h>
+#include <netdb.h>
+
+#include <algorithm>
+#include <random>
+
+#include "actors/base/text.h"
+#include "drivers/gateway/call.h"
+#include "drivers/xml/domain_resources.h"
+#include "drivers/xml/domain_xml.h"
+#include "drivers/xml/node_text.h"
+
+namespace drivers::gateway {
+
+using reactor::Errc;
+using reactor::Error;
+using reactor::kNextPoll;
+
+namespace {
+
+constexpr reactor::Duration kStatsTimeout{5'000}, kRefreshTimeout{5'000};
+constexpr reactor::Duration kMigrationEnds{3'600'000};
+
+VmId random_uuid() {
+  std::random_device source;
+  std::uniform_int_distribution<std::uint64_t> bits;
+  return {(bits(source) & ~0xf000ULL) | 0x4000, bits(source) >> 2 | 1ULL << 63};  // version 4
+}
+
+/// The client completes the connection, so this never blocks.
+reactor::Fd connect_to(const std::string& address, const std::string& port) {
+  addrinfo hints{}, *found = nullptr;
+  hints.ai_flags = AI_NUMERICHOST | AI_NUMERICSERV;
+  if (getaddrinfo(address.c_str(), port.c_str(), &hints, &found) != 0) return reactor::Fd{};
+  const std::unique_ptr<addrinfo, void (*)(addrinfo*)> owned{found, freeaddrinfo};
+  reactor::Fd out{socket(found->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0)};
+  if (connect(out.get(), found->ai_addr, found->ai_addrlen) != 0 && errno != EINPROGRESS)
+    return reactor::Fd{};
+  return out;
+}
+
+}  // namespace
+
+Domain Call::domain() const {
+  Decoder in{request_.body};
+  if (request_.type == Type::call_with_fds) in.number();
+  if (procedure_.object == Object::snapshot) in.text();
+  return in.domain();
+}
+
+// A read holds nothing, so the VM may move, and its host may go to sleep, while we ask. Then we ask
+// again. The source of a migration answers until it has given the VM up.
+Call::Reply Call::read_vm(Message call) {
+  const Domain wanted = domain();
+  bool waits = procedure_.route == Route::snapshot_read || opens_stream(call);
+  for (const auto began = now(); now() < began + kMigrationEnds;) {
+    const auto vm = broker_.find(wanted.vm);
+    if (!vm) co_return no_such_vm(wanted.name);
+    const auto uri = broker_.uri_of(vm->host);
+    if (vm->migrates || !uri.ok())
+      if (auto known = shared_.directory.read(call, *vm)) co_return *std::move(known);
+    if (vm->migrates && (waits || !uri.ok())) {
+      co_await kNextPoll;
+      continue;
+    }
+    if (!uri.ok())
+      co_return failure(VIR_ERR_OPERATION_INVALID,
+                        "only the VM's host knows this, but " + uri.error().detail);
+    auto reply = co_await ask(vm->host, call);
+    const auto after = broker_.find(wanted.vm);
+    const bool good = reply.ok() && reply.value().ok();
+    if (after && (after->host != vm->host || after->migrates != vm->migrates)) continue;
+    if (good && call.procedure == proc::get_xml)
+      co_return Encoder{}
+          .text(shared_.directory.translate(Decoder{reply.value().body}.text(), vm->id))
+          .reply();
+    if (good || (reply.ok() &&
+                 (!vm->migrates || fault_in(reply.value()).code == VIR_ERR_NO_DOMAIN_METADATA)))
+      co_return std::move(reply).value();
+    if (!vm->migrates && now() > began + kRetryFor) co_return failure(reply.error());
+    waits = true;
+    co_await wait(kRetryPause);
+  }
+  co_return failure(VIR_ERR_OPERATION_TIMEOUT,
+                    "the VM's migration does not end; see nemuri status");
+}
+
+// A host that fails or hangs costs only the figures of its VMs.
+Call::Reply Call::read_stats() {
+  constexpr std::uint32_t kFilters = 0xff;
+  Decoder in{request_.body};
+  std::set<VmId> named;
+  for (std::uint32_t left = in.number(); left > 0 && in.ok(); --left)
+    named.insert(in.domain().vm);
+  const std::uint32_t groups = in.number(), flags = in.number();
+  std::vector<PoolVm> vms = shared_.directory.select(flags & kFilters);
+  std::erase_if(vms, [&](const PoolVm& vm) { return !named.empty() && !named.contains(vm.id); });
+  std::map<HostId, std::vector<const PoolVm*>> by_host;
+  for (const PoolVm& vm : vms)
+    by_host[vm.host].push_back(&vm);
+  std::list<Exchange> asked;
+  for (const auto& [host, its] : by_host) {
+    Encoder call;
+    call.number(its.size());
+    for (const PoolVm* vm : its)
+      call.domain(shared_.directory.domain_of(*vm));
+    const std::uint32_t no_wait = std::ranges::any_of(its, &PoolVm::migrates)
+                                      ? std::uint32_t{VIR_CONNECT_GET_ALL_DOMAINS_STATS_NOWAIT}
+                                      : 0;
+    asked.emplace_back(
+        peer_.link_to(host),
+        call.number(groups).number((flags & ~kFilters) | no_wait).call(request_.procedure));
+  }
+  for (const auto end = now() + kStatsTimeout;
+       !std::ranges::all_of(asked, &Exchange::is_ready) && now() < end;)
+    co_await kNextPoll;
+  std::map<HostId, Message> replies;
+  for (Exchange& one : asked)
+    if (auto reply = one.take(); reply.ok() && reply.value().ok())
+      replies[one.link().host()] = std::move(reply).value();
+  co_return shared_.directory.join_stats(vms, replies,
+                                         groups == 0 || (groups & VIR_DOMAIN_STATS_STATE) != 0);
+}
+
+// The client's next call must see this change, so the core reads the VM before we reply.
+Call::Reply Call::change_vm() {
+  const auto claim = procedure_.route == Route::define ? claim_for_definition() : claim_for_vm();
+  if (!claim.ok()) co_return failure(claim.error());
+  const auto grant = co_await acquire(claim.value());
+  if (!grant.ok()) co_return failure(grant.error());
+  const HostId host = grant.value().hosts.front();
+  if (procedure_.route != Route::vm_change) co_await refresh_volumes(host);
+  Message reply = co_await forward(host);
+  const auto refresh = broker_.refresh(host, grant.value().vm);
+  for (const auto end = now() + kRefreshTimeout; !broker_.is_done(refresh) && now() < end;)
+    co_await kNextPoll;
+  if (reply.ok() &&
+      (procedure_.route == Route::define || request_.procedure == proc::start_with_flags))
+    reply = Encoder{}.domain(shared_.directory.translate(Decoder{reply.body}.domain())).reply();
+  co_return reply;
+}
+
+reactor::Result<actors::ports::Claim> Call::claim_for_vm() {
+  if (request_.procedure == proc::rename) {
+    Decoder in{request_.body};
+    in.domain();
+    if (std::ranges::count(broker_.vms(), in.optional_text(), &PoolVm::name) > 0)
+      return Error{Errc::refused, "the pool already has a VM with this name"};
+  }
+  return Claim{procedure_.route == Route::start ? Claim::Kind::start : Claim::Kind::vm,
+               domain().vm};
+}
+
+// We choose a missing UUID, because the core knows a VM only by that. virt-install puts kernels and
+// the ISO of cloud-init into a local folder, so its VM must begin on that host.
+reactor::Result<actors::ports::Claim> Call::claim_for_definition() {
+  Decoder in{request_.body};
+  const std::string given = in.text();
+  if (!xml::read_domain(given))
+    return Error{Errc::refused,
+                 "this is no XML of a domain with a name, or it has more than 256 KiB; see "
+                 "virt-xml-validate"};
+  const std::string definition = xml::with_uuid(given, random_uuid().text());
+  const auto facts = xml::read_domain(definition);
+  if (!facts || facts->requirements.vm == VmId{})
+    return Error{Errc::refused, "the domain's UUID is not valid"};
+  request_.body = Encoder{}.text(definition).raw(in.rest()).take();
+  Claim out{request_.procedure == proc::create_xml ? Claim::Kind::start : Claim::Kind::vm,
+            {},
+            facts->requirements,
+            peer_.any_host().value_or(HostId{})};
+  for (const actors::ports::Resource& file : xml::read_resources(definition)) {
+    const auto made = shared_.made.find(file.id);
+    if (made != shared_.made.end()) {
+      out.host = made->second.host;
+      out.files.push_back(made->second.path);
+    } else if (file.id.starts_with("/var/lib/libvirt/boot/")) {
+      out.files.push_back(file.id);
+    }
+  }
+  return out;
+}
+
+// libvirt can pass a socket only on its own machine. So we connect to the VM's port instead.
+Call::Reply Call::open_graphics() {
+  const Domain wanted = domain();
+  const Claim claim{Claim::Kind::vm, wanted.vm};
+  const auto grant = co_await acquire(claim);
+  if (!grant.ok()) co_return failure(grant.error());
+  const HostId host = grant.value().hosts.front();
+  const Message question = Encoder{}.domain(wanted).number(0).call(proc::get_xml);
+  Message reply = co_await read_vm(question);
+  if (!reply.ok()) co_return reply;
+  Decoder in{request_.body};
+  in.domain();
+  const std::string port = "domain/devices/graphics[" + std::to_string(in.number() + 1) +
+                           "][listen/@address='0.0.0.0' or listen/@address='::']/@port";
+  const auto ports = xml::texts_at(Decoder{reply.body}.text(), port.c_str());
+  if (!ports.empty() && request_.type == Type::call)
+    screen_ = connect_to(peer_.link_to(host).address(), ports.front());
+  if (screen_.get() >= 0) co_return Encoder{}.number(1).reply();
+  co_return failure(
+      VIR_ERR_OPERATION_UNSUPPORTED,
+      "the VM's screen does not listen on the network; type `virt-viewer -c qemu+ssh://root@" +
+          host.text + "/system " + actors::vm_word(wanted.name, wanted.vm) + "`");
+}
+
+}  // namespace drivers::gateway

@@ -1,0 +1,49 @@
+#include "drivers/xml/edits.h"
+
+#include "drivers/xml/node_text.h"
+
+namespace drivers::xml {
+
+std::string replace_uuid(const std::string& xml, const std::string& uuid) {
+  pugi::xml_document document;
+  if (!document.load_buffer(xml.data(), xml.size())) return xml;
+  pugi::xml_node root = document.document_element();
+  root.remove_child("uuid");
+  root.prepend_child("uuid").text() = uuid.c_str();
+  return text_of(root);
+}
+
+std::string name_in(const std::string& xml) {
+  const auto names = texts_at(xml, "*/name/text() | filter/@name");
+  return names.empty() ? "" : names.front();
+}
+
+std::string without_secrets(const std::string& xml) {
+  pugi::xml_document document;
+  document.load_buffer(xml.data(), xml.size(), pugi::parse_default | pugi::parse_ws_pcdata);
+  bool any = false;
+  while (auto node = document.select_node("//graphics[@passwd] | //source[cookies]").node()) {
+    node.remove_attribute("passwd");
+    node.remove_child("cookies");
+    any = true;
+  }
+  return any ? text_of(document.document_element()) : xml;
+}
+
+std::optional<std::string> metadata_in(const std::string& xml, const std::string& uri) {
+  pugi::xml_document document;
+  document.load_buffer(xml.data(), xml.size());
+  for (pugi::xml_node node : document.child("domain").child("metadata")) {
+    const std::string name = node.name(), prefix = name.substr(0, name.find(':')),
+                      declaration = "xmlns:" + prefix;
+    if (attribute(node, declaration.c_str()) != uri) continue;
+    node.remove_attribute(declaration.c_str());
+    for (const auto& one : node.select_nodes("descendant-or-self::*"))
+      if (const std::string full = one.node().name(); full.starts_with(prefix + ':'))
+        one.node().set_name(full.substr(prefix.size() + 1).c_str());
+    return text_of(node);
+  }
+  return std::nullopt;
+}
+
+}  // namespace drivers::xml

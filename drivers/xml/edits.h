@@ -1,0 +1,18 @@
+// Small changes to the XML that clients of libvirt send and get. Pure.
+#pragma once
+
+#include <optional>
+#include <string>
+
+namespace drivers::xml {
+
+/// Sets the <uuid> of a storage pool, network, filter or secret.
+std::string replace_uuid(const std::string& xml, const std::string& uuid);
+/// The name of such an object. Empty: it has none.
+std::string name_in(const std::string& xml);
+/// A domain without the passwords and cookies that only VIR_DOMAIN_XML_SECURE shows.
+std::string without_secrets(const std::string& xml);
+/// The element of a domain's <metadata> in this namespace, without its prefix, as libvirt gives it.
+std::optional<std::string> metadata_in(const std::string& xml, const std::string& uri);
+
+}  // namespace drivers::xml
