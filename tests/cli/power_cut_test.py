@@ -97,7 +97,7 @@ class PowerCut(WithServers):
         for name in ("h1", "h2"):
             pool.redis("HSET", f"nemuri:{{default}}:host:{name}", "v", 1, "host", name, "boot", BOOT + name, "state", "down",
                        "revision", 1, "up_since_ms", 1, "capacity_mcores", 1000, "memory_kib", 1 << 20, "address", "127.0.0.1",
-                       "migration_address", "", "version", "test", "epoch", 0, "vms", "[]")
+                       "migration_address", "", "version", "test", "epoch", 0, "vms", "[]", "uses", "[]")
             if name == "h1":  # so the base and the increment both have data
                 pool.redis("BGREWRITEAOF")
                 self.until(lambda: "aof_rewrite_in_progress:0" in pool.redis("INFO", "persistence"))
@@ -157,6 +157,22 @@ class PowerCut(WithServers):
             self.assertIn(obstacle, pool.alerts()[0]["text"])
             pool.cut_power()
             (pool.folder / "alerts").unlink()
+
+    def test_a_typo_stops_neither_the_commands_nor_a_restart(self):
+        pool = Pool(self, f"{self.folder}/typo")
+        good = "".join(f"{key}: {json.dumps(value)}\n" for key, value in json.loads(pool.config.read_text()).items())
+        pool.start()
+        pool.config.write_text(good + "exlude: [x]\n")
+        for words in (["status"], ["wake", "--watch", "0s", "h2"], ["inhibit", "--no-wait", "h1"]):
+            self.succeeds(run(NEMURI, *words, "--config", pool.config))
+        self.assertEqual(run(NEMURI, "run", "--check", "--config", pool.config).returncode, 2)
+        pool.cut_power()
+        pool.start()
+        self.assertEqual(len(pool.status()["hosts"]), 2)
+        self.until(lambda: "exlude" in str(pool.alerts()))
+        pool.config.write_text(good)
+        pool.process.send_signal(signal.SIGHUP)
+        self.until(lambda: ("misconfigured", "cleared") in [(alert["alert"], alert["step"]) for alert in pool.alerts()])
 
     def test_random_damage(self):
         used, first = self.used_pool(), int(os.environ.get("NEMURI_SEED", "1"))

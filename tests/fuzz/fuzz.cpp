@@ -27,6 +27,7 @@
 #include "drivers/xml/domain_resources.h"
 #include "drivers/xml/domain_xml.h"
 #include "reactor/invariant.h"
+#include "tests/gateway/fake_broker.h"
 #include "tools/cli/replay/journal_source.h"
 #include "tools/daemon/requests.h"
 #include "tools/sim/experiments/simulation.h"
@@ -205,18 +206,36 @@ void xml(Text text) {
   drivers::xml::read_capabilities(text);
 }
 
+// The bytes are a client's calls, and also a host's answers.
+void rpc(Text text) {
+  using namespace drivers::gateway;
+  FakeBroker broker;
+  reactor::Loop loop;
+  Gateway gateway{loop, broker, ""};
+  std::array<int, 2> ends{};
+  socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, ends.data());
+  const reactor::Fd client{ends[1]};
+  gateway.add_client(ends[0]);
+  send(client.get(), text.data(), text.size(), 0);
+  for (int turn = 0; turn < 3; ++turn) {
+    uv_run(loop.uv(), UV_RUN_NOWAIT);
+    gateway.poll();
+  }
+  Directory directory{broker};
+  const Message answer{proc::lifecycle_event, std::string{text}, Type::reply, Status::error};
+  directory.join_stats(broker.all, {{{"h1"}, answer}}, true);
+  directory.translate(answer.body, {});
+  is_of_migration(answer, false);
+  fault_in(answer);
+}
+
 const std::map<Text, void (*)(Text)> kTargets{
-    {"command", command},
-    {"config", [](Text text) { drivers::config::read(text); }},
-    {"journal", journal},
-    {"power", power},
-    {"redis", redis},
-    {"request", request},
-    {"scenario", [](Text text) { drivers::sim::read_scenario(text); }},
-    {"socket", socket},
-    {"trace", trace},
-    {"wakes", wakes},
-    {"xml", xml}};
+    {"command", command}, {"config", [](Text text) { drivers::config::read(text); }},
+    {"journal", journal}, {"power", power},
+    {"redis", redis},     {"request", request},
+    {"rpc", rpc},         {"scenario", [](Text text) { drivers::sim::read_scenario(text); }},
+    {"socket", socket},   {"trace", trace},
+    {"wakes", wakes},     {"xml", xml}};
 
 void (*target)(Text) = nullptr;
 

@@ -62,7 +62,7 @@ TEST_CASE("tail socket: a dead one's file is replaced, any other file is not") {
   TempFolder folder;
   RunningLoop running;
   const std::string path = folder.path / "s";
-  const auto dead = bind_socket(path, "");
+  const auto dead = drivers::os::bind_socket(path, "");
   REQUIRE(dead.ok());
   close(dead.value().fd);
   {

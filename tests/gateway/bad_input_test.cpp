@@ -1,0 +1,149 @@
+// What real clients and hosts do not do. tests/lab/socket_test.py has the real ones.
+#include <doctest/doctest.h>
+#include <libvirt/libvirt.h>
+#include <sys/socket.h>
+
+#include "tests/gateway/fake_broker.h"
+#include "tests/temp_folder.h"
+
+using namespace drivers::gateway;
+
+namespace {
+
+constexpr std::uint32_t kDestroy = 12, kAllStats = 344;
+
+/// The test's end of a connection.
+struct End {
+  reactor::Fd fd;
+  Framer framer{32 << 20};
+  bool closed = false;
+
+  bool write(const std::string& bytes) const {
+    return send(fd.get(), bytes.data(), bytes.size(), MSG_NOSIGNAL) > 0;
+  }
+  std::optional<Message> read() {
+    std::array<char, 4'096> bytes{};
+    const ssize_t size = recv(fd.get(), bytes.data(), bytes.size(), 0);
+    closed = size == 0;
+    if (size > 0) framer.add({bytes.data(), static_cast<std::size_t>(size)});
+    return framer.next();
+  }
+};
+
+struct Socket {
+  Socket() {
+    listen(listener.get(), 1);
+    broker.uri = "qemu+unix:///system?socket=" + folder.file("h1");
+  }
+
+  End connect() {
+    std::array<int, 2> ends{};
+    socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, ends.data());
+    gateway.add_client(ends[0]);
+    return {reactor::Fd{ends[1]}};
+  }
+  void run() {
+    for (int turn = 0; turn < 10; ++turn) {
+      uv_run(loop.uv(), UV_RUN_NOWAIT);
+      gateway.poll();
+    }
+  }
+  std::optional<Message> call(const Message& message) {
+    client.write(message.bytes());
+    run();
+    return client.read();
+  }
+  Encoder about(std::size_t vm) const { return Encoder{}.domain({"", broker.all[vm].id}); }
+  /// Returns the call as h1 gets it.
+  Message reaches_host(const Message& message) {
+    REQUIRE_FALSE(call(message));
+    host = {reactor::Fd{accept4(listener.get(), nullptr, nullptr, SOCK_NONBLOCK)}};
+    answer(host.read().value(), "");
+    return host.read().value();
+  }
+  void answer(const Message& asked, const std::string& body) {
+    host.write(Message{asked.procedure, body, Type::reply, Status::ok, asked.serial}.bytes());
+    run();
+  }
+  bool lists() { return Decoder{call({proc::count_active}).value().body}.number() == 1; }
+
+  TempFolder folder;
+  reactor::Fd listener{drivers::os::bind_socket(folder.file("h1"), "").value().fd};
+  reactor::Loop loop;
+  FakeBroker broker;
+  Gateway gateway{loop, broker, ""};
+  End client = connect(), host;
+};
+
+}  // namespace
+
+TEST_CASE_FIXTURE(Socket, "gateway: bytes that are no RPC end only their connection") {
+  for (const std::string& bytes : {std::string{"GET / HTTP/1.0\n"}, std::string(40, '\0')}) {
+    End other = connect();
+    other.write(bytes);
+    run();
+    other.read();
+    CHECK(other.closed);
+  }
+  CHECK(lists());
+}
+
+TEST_CASE_FIXTURE(Socket, "gateway: a client that never reads cannot send for ever") {
+  broker.all[0].name.assign(10'000, 'a');
+  const End other = connect();
+  Message list = Encoder{}.number(1).number(0).call(proc::list_all);
+  for (; list.serial < 20'000 && other.write(list.bytes()); ++list.serial)
+    run();
+  CHECK(list.serial < 20'000);
+  CHECK(lists());
+}
+
+TEST_CASE_FIXTURE(Socket, "gateway: a change whose host or client fails has an unknown outcome") {
+  reaches_host(about(0).call(kDestroy));
+  SUBCASE("garbage") {
+    host.write(std::string(100, '\xff'));
+  }
+  SUBCASE("a file descriptor") {
+    host.write(Message{kDestroy, "", Type::reply_with_fds, Status::ok, 1}.bytes());
+  }
+  SUBCASE("the host falls silent") {
+    broker.uri.clear();
+  }
+  SUBCASE("the client leaves") {
+    client.fd = reactor::Fd{};
+  }
+  run();
+  CHECK(broker.outcomes.at(0).value().code == reactor::Errc::outcome_unknown);
+  if (client.fd.get() < 0) return;
+  CHECK(fault_in(client.read().value()).text.starts_with("nemuri: lost libvirt on h1"));
+  CHECK(lists());
+}
+
+TEST_CASE_FIXTURE(Socket, "gateway: a host cannot report figures of another host's VM") {
+  const Message asked = reaches_host(Encoder{}.number(0).number(0).number(0).call(kAllStats));
+  const auto record = [&](std::size_t vm, const char* key) {
+    return about(vm).number(1).text(key).number(VIR_TYPED_PARAM_INT).number(7).take();
+  };
+  answer(asked, Encoder{}.number(UINT32_MAX).raw(record(0, "own")).raw(record(1, "forged")).take());
+  const std::string body = client.read().value().body;
+  CHECK(Decoder{body}.number() == 2);
+  CHECK(body.find("own") != std::string::npos);
+  CHECK(body.find("forged") == std::string::npos);
+}
+
+TEST_CASE_FIXTURE(Socket, "gateway: a kept definition shows its password only on request") {
+  CHECK(call(about(1).number(0).call(proc::get_xml)).value().body.find("secret") ==
+        std::string::npos);
+  CHECK(call(about(1).number(VIR_DOMAIN_XML_SECURE).call(proc::get_xml))
+            .value()
+            .body.find("secret") != std::string::npos);
+  CHECK(broker.claims == 0);
+}
+
+TEST_CASE("gateway: two VMs never have one id") {
+  FakeBroker broker;
+  Directory directory{broker};
+  const std::uint32_t first = directory.id_of({0, 1});
+  CHECK(directory.id_of({1, 0}) != first);
+  CHECK(Directory{broker}.id_of({0, 1}) == first);
+}
