@@ -536,14 +536,16 @@ TEST_CASE_FIXTURE(WrittenPair,
            "'/><backingStore index='2'><source file='/link/vm.qcow2'/></backingStore></disk>"
            "<console type='pty'><source path='/dev/pts/4'/></console></devices></domain>";
   };
-  const std::string clone = on_overlay("1"),
-                    ends = "<domain><on_reboot>destroy</on_reboot></domain>";
+  const std::string
+      clone = on_overlay("1"),
+      ends = "<domain><os><boot dev='cdrom'/></os><on_reboot>destroy</on_reboot></domain>";
   opens("7", "qemu-system-x86", "/srv/shared/vm.qcow2");
   opens("8", "virtlockd", "/srv/shared/top");
   CHECK(uses(clone) == "");
   CHECK(uses(on_overlay("10")) == "it runs on the new overlay /link/top (index 10)");
   CHECK(uses(ends) == "its installer runs");
   CHECK(uses(ends, ends) == "");
+  CHECK(uses(ends, "<domain><os><boot dev='cdrom'/></os></domain>") == "");
   opens("9", "libvirtd", "/dev/pts/4");
   CHECK(uses(clone) == "its console is open");
   opens("10", "qemu-nbd", "/srv/shared/vm.qcow2");

@@ -39,11 +39,16 @@ std::set<std::string> connected_unix_sockets(std::string_view table) {
   return out;
 }
 
-// virt-install lets the installer's reboot end the VM, and then starts the installed system.
+// virt-install lets the installer's reboot end the VM, and then starts the installed system. With
+// --cloud-init it does the same, but that VM boots from its disk, and may run for months.
 bool is_installing(const Definitions& vm) {
   constexpr const char* kEndsAtReboot = "domain/on_reboot[.='destroy']";
+  constexpr const char* kBoots =
+      "domain/os/boot/@dev | domain/os/kernel/text() | "
+      "domain/devices/disk[boot/@order=1]/source/@file";
   return !texts_at(vm.running, kEndsAtReboot).empty() &&
-         texts_at(vm.next_start, kEndsAtReboot).empty();
+         texts_at(vm.next_start, kEndsAtReboot).empty() &&
+         texts_at(vm.running, kBoots) != texts_at(vm.next_start, kBoots);
 }
 
 // A frozen guest refuses most commands. The direct question comes second, because libvirt marks the
