@@ -89,10 +89,13 @@ Accepted end_inhibitors(const Pool& pool, const InhibitorId& id) {
     const bool at_work = one.is_leased() || (one.holder == Holder::agent && !one.until);
     const bool ends = id.name.empty() ? !at_work : id.name == one.id.name;
     if (ends) out.inputs.emplace_back(input::InhibitEnded{one.id});
-    out.answer.messages.push_back(as_name(one.id.name) +
-                                  (ends ? " has ended" : " stays: " + one.why));
+    out.answer.messages.push_back(
+        (one.what == Inhibit::pause ? "the pause" : as_name(one.id.name)) +
+        (ends ? " has ended" : " stays: " + one.why));
   }
-  if (out.answer.messages.empty()) out.answer.messages = {"there is nothing to end"};
+  if (out.answer.messages.empty())
+    out.answer.messages = {id.name == kPauseName ? "the pool was not paused"
+                                                 : "there is nothing to end"};
   return out;
 }
 

@@ -78,7 +78,8 @@ void Controller::save(const ports::Writes& writes) {
 
 // Cleans all texts from outside here: those of hosts, guests, libvirt and commands.
 void Controller::put(Input input) {
-  if (!std::holds_alternative<input::NewSettings>(input))
+  if (!std::holds_alternative<input::NewSettings>(input) &&
+      !std::holds_alternative<input::SettingsChecked>(input))
     std::visit([](auto& known) { clean_texts(known); }, input);
   inbox_.push_back(std::move(input));
 }

@@ -48,10 +48,11 @@ Call::Call(Peer& peer, Events& events, Message request)
     : peer_(peer), events_(events), request_(std::move(request)) {}
 
 // Half a list would make Terraform create the other half again.
+bool Call::is_early() const {
+  return procedure_.route != Route::connection && !broker_.is_ready();
+}
+
 Call::Step Call::run() {
-  const auto is_early = [this] {
-    return procedure_.route != Route::connection && !broker_.is_ready();
-  };
   for (const auto end = now() + kControllerStarts; is_early() && now() < end;)
     co_await kNextPoll;
   Message reply;

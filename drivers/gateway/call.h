@@ -25,6 +25,7 @@ class Call {
   using Attempt = reactor::Task<reactor::Result<Message>>;
   using Step = reactor::Task<reactor::Unit>;
 
+  bool is_early() const;
   Step run();
   Reply answer();
   Reply answer_alone();

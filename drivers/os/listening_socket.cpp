@@ -20,12 +20,12 @@ namespace {
 using reactor::Errc;
 using reactor::Error;
 
-Error refused(const std::string& path, const std::string& what) {
+Error socket_refused(const std::string& path, const std::string& what) {
   return {Errc::refused, "socket " + path + ": " + what};
 }
 
-Error failed(const std::string& path, const char* call) {
-  return refused(path, std::string{call} + ": " + std::strerror(errno));
+Error socket_call_failed(const std::string& path, const char* call) {
+  return socket_refused(path, std::string{call} + ": " + std::strerror(errno));
 }
 
 int new_socket() {
@@ -50,15 +50,16 @@ std::optional<Error> clear_the_way(const std::string& path) {
   struct stat there{};
   if (lstat(path.c_str(), &there) != 0) {
     if (errno == ENOENT) return {};
-    return failed(path, "stat");
+    return socket_call_failed(path, "stat");
   }
   if (!S_ISSOCK(there.st_mode))
-    return refused(path, "a file that is not a socket is there; remove it");
+    return socket_refused(path, "a file that is not a socket is there; remove it");
   if (is_alive(path))
-    return refused(path,
-                   "another process listens there; stop that controller, or give this one "
-                   "another socket.path");
-  if (unlink(path.c_str()) != 0) return failed(path, "unlink of the one a dead process left");
+    return socket_refused(path,
+                          "another process listens there; stop that controller, or give this one "
+                          "another socket.path");
+  if (unlink(path.c_str()) != 0)
+    return socket_call_failed(path, "unlink of the one a dead process left");
   return {};
 }
 
@@ -68,19 +69,22 @@ std::optional<Error> give_to(const std::string& path, const std::string& group) 
   struct group* found = nullptr;
   getgrnam_r(group.c_str(), &entry, room.data(), room.size(), &found);
   if (found == nullptr)
-    return refused(path, "there is no group '" + group + "' (socket.group, socket.admin_group)");
+    return socket_refused(path,
+                          "there is no group '" + group + "' (socket.group, socket.admin_group)");
   if (lchown(path.c_str(), static_cast<uid_t>(-1), found->gr_gid) != 0)
-    return refused(path, "the controller's user must be in its group: adduser nemuri " + group);
+    return socket_refused(path,
+                          "the controller's user must be in its group: adduser nemuri " + group);
   return {};
 }
 
 // Creates the socket file with mode 0600 (Linux takes the mode from the descriptor). Then sets its
 // group, and only then mode 0660. So no other user can connect between these steps.
 std::optional<Error> bind_at(int fd, const std::string& path, const std::string& group) {
-  if (fchmod(fd, 0600) != 0 || with_address(bind, fd, path) != 0) return failed(path, "bind");
+  if (fchmod(fd, 0600) != 0 || with_address(bind, fd, path) != 0)
+    return socket_call_failed(path, "bind");
   if (group.empty()) return {};
   if (auto error = give_to(path, group)) return error;
-  if (chmod(path.c_str(), 0660) != 0) return failed(path, "chmod");
+  if (chmod(path.c_str(), 0660) != 0) return socket_call_failed(path, "chmod");
   return {};
 }
 
@@ -88,10 +92,10 @@ std::optional<Error> bind_at(int fd, const std::string& path, const std::string&
 
 reactor::Result<BoundSocket> bind_socket(const std::string& path, const std::string& group) {
   if (path.empty() || path.size() >= sizeof(sockaddr_un::sun_path))
-    return refused(path, "a path has 1 to 107 bytes");
+    return socket_refused(path, "a path has 1 to 107 bytes");
   if (auto error = clear_the_way(path)) return *error;
   const int fd = new_socket();
-  if (fd < 0) return failed(path, "socket");
+  if (fd < 0) return socket_call_failed(path, "socket");
   if (auto error = bind_at(fd, path, group)) {
     close(fd);
     return *error;

@@ -58,7 +58,7 @@ struct Bench {
     pool.regroup(vm_id(name));
   }
 
-  HostContext turn() { return {kNow, pool.settings, 1, done_}; }
+  HostContext turn() { return {kNow, pool.settings, 1, done_, pool.inhibitors}; }
 
   void report(Host& host, std::int64_t gib, ports::AgentState state = ports::AgentState::up) {
     host.actor.take(turn(),

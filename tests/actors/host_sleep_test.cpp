@@ -141,7 +141,10 @@ TEST_CASE("host: asleep: nobody needs it: left alone; switched on by hand: awake
   HostFixture life = sleeping_host();
   CHECK_FALSE(life.after(1h, kNobody).change);
   life.on(Connected{true});
-  CHECK(why(life.on(Sampled{})) == ReasonCode::woke_unexpectedly);
+  const HostOutcome woke = life.on(Sampled{});
+  CHECK(why(woke) == ReasonCode::woke_unexpectedly);
+  life.on(Inhibited{Reason{.code = ReasonCode::manual_use,
+                           .clears_at = std::get<ManualUse>(woke.effects.at(0)).until}});
   life.after(life.settings.manual_grace - 1s, Sampled{});
   CHECK_FALSE(life.on(kNobody).change);
   life.after(1s, Sampled{});

@@ -178,7 +178,7 @@ const std::vector<Case> kCases{
     {"clock free", [](Pair& p) { facts(p).clock = ports::ClockState::free_running; }, Check::clock,
      Severity::warning, "not synchronized"},
     {"clock ahead", [](Pair& p) { p.ahead = Duration{1'500}; }, Check::clock, Severity::warning,
-     "1500 ms ahead"},
+     "1.5s ahead"},
     {"no agent", [](Pair& p) { p.target_spoke = false; }, Check::agent, Severity::warning,
      "no answer from the agent of h2"},
 };

@@ -13,6 +13,16 @@ std::int64_t not_ready_alerts(const World& world) {
   return std::ranges::count(world.reconciler().alerts().open(), AlertKind::not_ready, &Alert::kind);
 }
 
+/// `a` runs on s1, and `b` on s2, which never sleeps.
+World packing_world() {
+  Settings settings = pool_of(0, 2);
+  settings.hosts[1].may_sleep = false;
+  World world{settings};
+  world.add("a", "s1");
+  world.add("b", "s2");
+  return world;
+}
+
 }  // namespace
 
 TEST_CASE("target check: storage comes late after a wake: the VM waits, and nothing fails") {
@@ -59,7 +69,7 @@ TEST_CASE("target check: storage never comes: another host wakes, and there is a
 }
 
 TEST_CASE("target check: an operator's migration is checked anew") {
-  World world = packing_world(false);
+  World world = packing_world();
   world.fail("s2", FaultKind::storage_lost);
   world.run(3min);
   CHECK(world.count("a", ReasonCode::target_rejected) == 1);

@@ -311,8 +311,8 @@ class Controller(WithController):
     def test_pause_resume_and_maintenance_take_an_end_and_say_what_they_did(self):
         self.start()
         in_two_hours = time.strftime("%H:%M", time.localtime(time.time() + 7200))
-        for words, said in (("resume", "was not paused"), ("pause --for 1h", "is paused for 1h 0m: "),
-                            (f"pause --until {in_two_hours}", r"is paused for \dh \d+m: "),
+        for words, said in (("resume", "was not paused"), ("pause --for 1h", "is paused for 1h 0m"),
+                            (f"pause --until {in_two_hours}", r"is paused for \dh \d+m"),
                             ("pause", "is paused until you type"), ("pause --for 1m", "does not shorten"),
                             ("resume", "the pause has ended")):
             self.assertRegex(nemuri("pool", *words.split(), "--config", self.config).stdout, said)

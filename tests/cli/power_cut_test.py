@@ -115,7 +115,7 @@ class PowerCut(WithServers):
 
     def copy_of(self, used, name):
         pool = Pool(self, f"{self.folder}/{name}")
-        shutil.copytree(used.state, pool.state, ignore=shutil.ignore_patterns("*.sock", "*.commands"))
+        shutil.copytree(used.state, pool.state, ignore=shutil.ignore_patterns("*.sock*"))
         return pool
 
     def test_zeros_at_the_end_of_redis_file_lose_nothing(self):

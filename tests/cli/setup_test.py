@@ -49,6 +49,7 @@ class Host:
         for program, text in {**PROGRAMS, "nemuri-agent": f'exec {NEMURI} agent "$@"'}.items():
             write(f"{self.root}/bin/{program}", f"#!/bin/sh\n{text}\n", 0o755)
         write(f"{self.root}/usr/libexec/nemuri/setup-host", read(SETUP_HOST), 0o755)
+        write(f"{self.root}/usr/libexec/nemuri/qemu-hook", "the hook\n", 0o755)
         write(f"{self.root}/etc/libvirt/qemu.conf", "# qemu\n")
         for file in ("br0/lower_vnet0", "br0/lower_bond0", "bond0/lower_eno1", "eno1/device/power/wakeup"):
             write(f"{self.root}/sys/class/net/{file}", "")

@@ -121,7 +121,7 @@ class Live(WithSimulation):
         self.tail().wait(LIMIT, to="leading")
         dice = random.Random(5)
         keys = ["hosts", "wait", "all_empty", "since_ms", "op", "x", "xml", "name", "host", "to", "on", "time_ms", "operation", "at_once"]
-        ops = ["status", "wake_test", "vm", "create", "stop", "explain", "maintenance", "meters", "migrate", "pause", "place",
+        ops = ["status", "wake_test", "vm", "create", "stop", "explain", "maintenance", "meters", "migrate", "inhibit", "place",
                "sleep", "start", "wake", "progress", "recover", "repair"]
         odd = [{"op": dice.choice(ops),
                 **{key: anything(dice) for key in dice.sample(keys, dice.randrange(4))}}
@@ -165,7 +165,7 @@ class Live(WithSimulation):
             self.assertIn("h1", typed("users", program, "host", "list").stdout)
             self.assertIn("socket.admin_group", typed("users", program, "pool", "resume").stderr)
             self.assertIn("socket of their own",
-                          typed("users", "socat", "-t", str(LIMIT), "-", f"UNIX:{path}", input='{"op":"pause"}').stdout)
+                          typed("users", "socat", "-t", str(LIMIT), "-", f"UNIX:{path}", input='{"op":"inhibit"}').stdout)
             self.assertEqual(typed("staff", program, "pool", "resume").returncode, 0)
             self.assertEqual(typed("nogroup", program, "status").returncode, 1)
             for private in os.listdir(self.state):

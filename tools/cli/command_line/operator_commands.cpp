@@ -24,9 +24,9 @@ void add_definition(CLI::App& command, DefinitionOptions& options) {
 void add_uri(CLI::App& app, int& exit_code) {
   CLI::App& command = add_command(
       app, kVms, "uri", "Prints the libvirt address of the whole pool, for virsh and other tools",
-      "Example: export LIBVIRT_DEFAULT_URI=$(nemuri uri)\n"
-      "It is for root and socket.admin_group. From another machine, write qemu+ssh://USER@MACHINE/ "
-      "instead of "
+      "Example: nemuri uri\n"
+      "Give it to `virsh -c`, or put it into LIBVIRT_DEFAULT_URI. It is for root and "
+      "socket.admin_group. From another machine, write qemu+ssh://USER@MACHINE/ instead of "
       "qemu+unix:///, and add &proxy=netcat.");
   on_pool(command, exit_code, Needs::controller, [](const PoolAddress& pool) {
     const std::string socket = std::filesystem::absolute(pool.socket + drivers::kLibvirtSocketEnd);

@@ -169,7 +169,6 @@ actors::ports::Writes PoolCopy::knowledge_of(const actors::Pool& real) {
   for (const actors::Host* host : hosts_to_copy(real)) {
     actors::SavedHost saved{host->actor.record()};
     saved.record.set_machine({});
-    saved.record.use({});
     if (saved.record.last_power() == actors::LastPower::switched_off)
       saved.record.set_last_power(actors::LastPower::unknown);
     out.push_back({Table::hosts, host->name().text, saved.to_text(real.history.local_time)});
