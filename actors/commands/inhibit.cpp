@@ -77,6 +77,8 @@ Result<bool> is_ready(const InhibitorId& id, const Context& context, api::Progre
   if (inhibitor->what >= Inhibit::pause) add_migrations(context, id, out.waits_for);
   if (!out.waits_for.empty()) return false;
   out.messages = std::move(hopeless);
+  if (HostId host = host_of(context.pool, *inhibitor); !host.text.empty())
+    out.host = std::move(host);
   if (inhibitor->what == Inhibit::pause) out.messages.emplace_back("no migration runs");
   return true;
 }

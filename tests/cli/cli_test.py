@@ -308,6 +308,12 @@ class Controller(WithController):
             self.assertEqual(done.returncode, 1, done)
             self.assertIn("'s2'", done.stderr)
 
+    def test_inhibit_runs_no_command_without_its_inhibitor(self):
+        self.start()
+        done = nemuri("inhibit", "--config", self.config, "nobody", "--", "echo", "--for", "[a,b]")
+        self.assertEqual((done.returncode, done.stdout), (1, ""))
+        self.assertIn("nobody", done.stderr)
+
     def test_pause_resume_and_maintenance_take_an_end_and_say_what_they_did(self):
         self.start()
         in_two_hours = time.strftime("%H:%M", time.localtime(time.time() + 7200))

@@ -74,7 +74,7 @@ class InUse(ToolsTest):
         self.on("h2", "kill $(cat /run/a.pid)")
         self.is_off("h2")
 
-        command = self.spawn(NEMURI, "inhibit", "a", "--", "sh", "-c", f"{LAB_TOOL} power h2; exec sleep 600", stdout=subprocess.PIPE)
+        command = self.spawn(NEMURI, "inhibit", "a", "--", "sh", "-c", f"{LAB_TOOL} power $NEMURI_HOST; exec sleep 600", stdout=subprocess.PIPE)
         self.assertEqual(command.stdout.readline(), b"on\n")
         self.assertRegex(self.nemuri("status"), f"sh-{command.pid} +a +all")
         command.kill()

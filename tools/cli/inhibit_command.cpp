@@ -53,12 +53,13 @@ bool start_renewer(const std::string& socket, const api::Inhibit& request) {
 }
 
 // The standard output belongs to the command.
-int take_quietly(const std::string& socket, const api::Inhibit& request) {
+reactor::Result<api::Progress> take_quietly(const std::string& socket,
+                                            const api::Inhibit& request) {
   const reactor::Fd output{dup(STDOUT_FILENO)};
   dup2(STDERR_FILENO, STDOUT_FILENO);
-  const int code = run_command("inhibit", socket, request);
+  auto taken = follow(socket, [&](SocketClient& client) { return client.ask(request); });
   dup2(output.get(), STDOUT_FILENO);
-  return code;
+  return taken;
 }
 
 int run_inhibited(const std::string& socket, api::Inhibit request,
@@ -70,26 +71,21 @@ int run_inhibited(const std::string& socket, api::Inhibit request,
   request.lease = request.wait = true;
   if (!start_renewer(socket, request))
     return fail("inhibit", std::string{"cannot start a process: "} + std::strerror(errno));
-  if (const int code = take_quietly(socket, request); code != 0) return code;
+  const auto taken = take_quietly(socket, request);
+  if (!taken.ok()) return fail("inhibit", taken.error().detail);
+  setenv("NEMURI_HOST", taken.value().host.value_or(actors::HostId{}).text.c_str(), 1);
   execvp(command[0].c_str(), drivers::os::c_words(command).data());
   return fail("inhibit", command[0] + ": " + std::strerror(errno), kCannotRun);
 }
 
 }  // namespace
 
-int inhibit(const InhibitOptions& options) {
+int inhibit(const InhibitOptions& options, const std::vector<std::string>& command) {
   api::Inhibit request = options.request;
-  std::vector<std::string> command = options.words;
-  if (!options.all) {
-    if (command.empty() || command[0].empty())
-      return fail("inhibit", "name a VM or a host, or use --all", kBadUsage);
-    request.subject = command[0];
-    command.erase(command.begin());
-  }
+  if (options.all != request.subject.empty())
+    return fail("inhibit", "name one VM or host, or use --all", kBadUsage);
   if (!command.empty() && (request.time || request.end))
-    return fail("inhibit",
-                "give one VM or host, and only one of --for, --until, --end and a command",
-                kBadUsage);
+    return fail("inhibit", "give only one of --for, --until, --end and a command", kBadUsage);
   if (!command.empty()) return run_inhibited(options.socket, request, command);
   if (request.name.empty() && !request.end)
     request.name = login_name() + (request.what == actors::Inhibit::sleep ? "-sleep" : "");

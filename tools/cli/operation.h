@@ -31,9 +31,9 @@ struct InhibitOptions {
   std::string socket;
   api::Inhibit request;
   bool all = false;
-  std::vector<std::string> words;  ///< the VM or host, unless `all`; then the command
 };
-int inhibit(const InhibitOptions& options);
+/// With a `command`, this returns only if it fails.
+int inhibit(const InhibitOptions& options, const std::vector<std::string>& command);
 
 struct RecoverOptions {
   std::string socket;

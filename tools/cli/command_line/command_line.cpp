@@ -28,11 +28,11 @@ void add_groups(CLI::App& app) {
       .require_subcommand(1);
 }
 
-void add_all(CLI::App& app, int& exit_code) {
+void add_all(CLI::App& app, int& exit_code, const Words& program) {
   add_groups(app);
   add_set_up_commands(app, exit_code);
   add_watch_commands(app, exit_code);
-  add_operator_commands(app, exit_code);
+  add_operator_commands(app, exit_code, program);
   add_study_commands(app, exit_code);
 }
 
@@ -102,7 +102,16 @@ int parse(CLI::App& app, const CLI::App& command, const Words& words, const int&
   return error.get_exit_code() == 0 ? app.exit(error) : wrong_options(command, error);
 }
 
-int run_words(CLI::App& app, Words words, const int& exit_code) {
+/// Removes `--` and all after it. CLI11 would take some of these words for options or lists.
+Words take_program(Words& words) {
+  const auto mark = std::ranges::find(words, "--");
+  if (mark == words.end()) return {};
+  Words out{mark + 1, words.end()};
+  words.erase(mark, words.end());
+  return out;
+}
+
+int run_words(CLI::App& app, Words words, Words& program, const int& exit_code) {
   const Words pool = take_pool_options(words);
   const bool helps = take_help(app, words);
   if (words == Words{"version"}) words = {"--version"};
@@ -114,6 +123,7 @@ int run_words(CLI::App& app, Words words, const int& exit_code) {
   if (helps) return print_help(*command, 0);
   if (is_group(*command) && !has_more) return print_help(*command, kBadUsage);
   words.insert(rest, pool.begin(), pool.end());
+  if (command->get_name() == "inhibit") program = take_program(words);
   return parse(app, *command, words, exit_code);
 }
 
@@ -124,7 +134,8 @@ int run(int argc, char** argv) {
                "nemuri"};
   app.require_subcommand(1);
   int exit_code = 0;
-  add_all(app, exit_code);
+  Words program;
+  add_all(app, exit_code, program);
   app.set_version_flag("--version", "nemuri " NEMURI_VERSION, "Print the version");
   add_pool_options(app);  // for the help; run_words() passes them to the command
   app.footer(
@@ -132,7 +143,7 @@ int run(int argc, char** argv) {
       "for VMs or hosts.\n"
       "Exit codes: 0 success, 1 failure (also an unknown host or VM), 2 wrong usage or "
       "configuration.");
-  return run_words(app, {argv + 1, argv + argc}, exit_code);
+  return run_words(app, {argv + 1, argv + argc}, program, exit_code);
 }
 
 }  // namespace tools::cli

@@ -185,7 +185,7 @@ void add_wake(CLI::App& app, int& exit_code) {
   on_pool(command, exit_code, Needs::hosts, options, cli::wake_them);
 }
 
-void add_inhibit(CLI::App& app, int& exit_code) {
+void add_inhibit(CLI::App& app, int& exit_code, const std::vector<std::string>& program) {
   auto options = std::make_shared<InhibitOptions>();
   api::Inhibit& request = options->request;
   CLI::App& command =
@@ -195,9 +195,9 @@ void add_inhibit(CLI::App& app, int& exit_code) {
                   "          nemuri inhibit --all --what sleep --until 18:00\n"
                   "          nemuri inhibit --end web1\n"
                   "nemuri first wakes the hosts, and waits for running migrations. With a command, "
-                  "the inhibitor "
-                  "ends when that does. `nemuri status` lists all inhibitors.");
-  command.add_option("subject", options->words, "A VM or a host; after `--`, a command");
+                  "the inhibitor ends when that does, and NEMURI_HOST names the host. `nemuri "
+                  "status` lists all inhibitors.");
+  command.add_option("subject", request.subject, "A VM or a host");
   command.add_flag("--all", options->all, "All VMs and hosts");
   const auto set_what = [&request](const std::string& word) {
     request.what = word == "sleep" ? actors::Inhibit::sleep : actors::Inhibit::all;
@@ -216,7 +216,8 @@ void add_inhibit(CLI::App& app, int& exit_code) {
       ->excludes("--for")
       ->excludes("--until");
   add_no_wait(command, request, "Do not wait for wakes and migrations");
-  on_pool(command, exit_code, Needs::controller, options, cli::inhibit);
+  on_pool(command, exit_code, Needs::controller, options,
+          [&program](const InhibitOptions& given) { return cli::inhibit(given, program); });
 }
 
 api::Inhibit& sends_pause(CLI::App& command, int& exit_code) {
@@ -275,7 +276,7 @@ void add_recover(CLI::App& app, int& exit_code) {
 
 }  // namespace
 
-void add_operator_commands(CLI::App& app, int& exit_code) {
+void add_operator_commands(CLI::App& app, int& exit_code, const std::vector<std::string>& program) {
   add_uri(app, exit_code);
   add_create(app, exit_code);
   add_place(app, exit_code);
@@ -286,7 +287,7 @@ void add_operator_commands(CLI::App& app, int& exit_code) {
   add_maintenance(app, exit_code);
   add_sleep(app, exit_code);
   add_wake(app, exit_code);
-  add_inhibit(app, exit_code);
+  add_inhibit(app, exit_code, program);
   add_pause(app, exit_code);
   add_resume(app, exit_code);
 }
