@@ -356,7 +356,8 @@ ROW(inhibited, "inhibited by {about}: {detail}"),
 ROW(in_use, "in use: {detail}"),
 ROW(inhibitor_over, "the inhibitor {about} {detail}"),
 ROW(inhibited_long,
-    "has been in use for a long time: {detail}; if that is not intended, end it; see nemuri status"),
+    "has been in use for a long time: {detail}; if that is not intended, end it, or see nemuri "
+    "inhibit --help"),
 ROW(hosts_unreachable,
     "{0n} of {1n} hosts do not report (limit {2p}); nemuri moves no more VMs and puts no host "
     "to sleep"),

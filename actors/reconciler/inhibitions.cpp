@@ -9,8 +9,8 @@ namespace actors {
 
 namespace {
 
-// A snapshot may be meant to stay, and people forget consoles. A backup ends within a night.
-constexpr std::chrono::hours kOverlayLasts{12}, kConsoleLasts{8};
+// A snapshot may be meant to stay, and people forget consoles. A longer backup has the image open.
+constexpr std::chrono::hours kOverlayLasts{4}, kConsoleLasts{8};
 
 InhibitorId inhibitor_id(const HostId& host, const ports::VmUse& use) {
   return {use.vm, host, std::string{name_of(use.kind)}};
@@ -71,7 +71,7 @@ void Inhibitions::end(const Inhibitor& inhibitor, const char* how) {
               : Reason{ReasonCode::inhibitor_over, {}, as_name(inhibitor.id.name), how});
 }
 
-// A backup script usually goes on after it has closed an image, so its host gets a grace.
+// A backup script usually goes on after it has closed an image, so its host and its VM get a grace.
 void Inhibitions::take(const input::InfoRead& event) {
   const Host* host = pool_.find(event.host);
   if (!host || !event.info || !host->actor.info()) return;
@@ -84,9 +84,12 @@ void Inhibitions::take(const input::InfoRead& event) {
   for (const Inhibitor& one : inhibitors_where(pool_.inhibitors.all(), has_ended)) {
     end(one, "has ended");
     pool_.inhibitors.erase(one.id);
-    if (one.wakes())
-      pool_.inhibitors.give_grace({{}, event.host}, "a program used a VM or an image there",
-                                  context_.now, context_.now + pool_.settings.power.manual_grace);
+    if (!one.wakes()) continue;
+    pool_.inhibitors.give_grace({{}, event.host}, "a program used a VM or an image there",
+                                context_.now, context_.now + pool_.settings.power.manual_grace);
+    if (one.id.vm)
+      pool_.inhibitors.give_grace({one.id.vm}, "a program has used it", context_.now,
+                                  context_.now + pool_.settings.hold_manual);
   }
   add_uses(event.host, uses);
 }

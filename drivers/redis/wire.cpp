@@ -111,6 +111,8 @@ Result<Reply> decode_reply(const Value& fields) {
   auto read = unflatten<Reply>(fields, "reply");
   if (!read.ok()) return read;
   Reply reply = read.value();
+  if (reply.probe && reply.probe->uses.size() > VmUse::kMax)
+    return malformed("reply", "uses: too many");
   if (reply.command.text == "-" &&
       (reply.kind == ReplyKind::resumed || reply.kind == ReplyKind::starting))
     reply.command.text.clear();

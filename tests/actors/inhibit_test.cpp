@@ -102,11 +102,12 @@ TEST_CASE("in use: only an overlay and a console expire, and a long wait raises 
     CAPTURE(name_of(kind));
     World world = before_packing();
     world.vm("a").use = kind;  // only the check before the migration sees it in time
-    world.run(7h);
+    world.run(3h);
     CHECK(world.migrations().empty());
     CHECK(world.count("a", ReasonCode::in_use) > 0);
-    CHECK(world.reconciler().alerts().open().size() == (kind == UseKind::console ? 0 : 1));
-    CHECK(packs(world, 6h) == (kind == UseKind::overlay || kind == UseKind::console));
+    const bool expires = kind == UseKind::overlay || kind == UseKind::console;
+    CHECK(packs(world, 5h + 20min) == expires);
+    CHECK(world.reconciler().alerts().open().size() == (expires ? 0 : 1));
   }
 }
 

@@ -16,7 +16,7 @@ modules=$(modprobe -a -S "${kernel#*vmlinuz-}" --show-depends virtio_pci virtio_
 mkdir dev proc mnt
 cp -L --parents /bin/busybox /usr/sbin/qemu-ga $(ldd /usr/sbin/qemu-ga | grep -o '/[^ ]*') $modules .
 echo "#!/bin/busybox sh
-mount -t proc proc /proc; mount -t devtmpfs dev /dev
+/bin/busybox mount -t proc proc /proc; mount -t devtmpfs dev /dev
 for module in $(echo $modules); do insmod \$module; done
 until mount -t ext4 /dev/vda /mnt; do sleep 1; done
 while sleep 1; do /usr/sbin/qemu-ga -t / -p /dev/vport*; done" >init
@@ -55,7 +55,7 @@ class InUse(ToolsTest):
         self.nemuri("inhibit", "--end", "h2")
         self.nemuri("maintenance", "--no-wait", "h2")
         self.wait(actor="vm", name="a", text="in use: it runs on the new overlay")
-        self.assertNotIn(b"error", script.communicate()[0])
+        self.assertNotIn(b"error", script.stdout.read())
         self.wait(actor="vm", name="a", text="migrated to h1")
         self.pool("destroy a; start a")
         self.on("h1", f"qemu-img compare -U {image} {SHARED}/a.backup")
@@ -87,7 +87,7 @@ class InUse(ToolsTest):
         channel = "<channel type='unix'><target type='virtio' name='org.qemu.guest_agent.0'/></channel>"
         boot = f"<kernel>{SHARED}/kernel</kernel><initrd>{SHARED}/initrd</initrd><cmdline>no_timer_check</cmdline></os><features><acpi/></features>"
         self.pool("create " + self.file("a", tiny_vm("a", channel + disk(SHARED + "/a.raw", "raw")).replace("</os>", boot).replace(">64<", ">192<")))
-        until(lambda: "Froze 1" in self.virsh("h1", "domfsfreeze", "a", check=False), 180, "the guest freezes")
+        until(lambda: "Froze 1" in self.virsh("h1", "domfsfreeze", "a", check=False), 90, "the guest freezes")
         self.stays("a", "frozen")
         self.virsh("h1", "domfsthaw", "a")
         self.move("a", "h2")

@@ -20,7 +20,8 @@ std::map<std::string, std::string> other_processes(const AgentSettings& settings
   for (const std::string& pid : names_in(settings.proc)) {
     if (!actors::to_number(pid)) continue;
     const std::string folder = settings.proc + '/' + pid, name = first_word(folder + "/comm");
-    if (!name.starts_with("qemu-system") && std::ranges::count(kPartsOfVms, name) == 0)
+    if (!name.starts_with("qemu-system") && !name.starts_with("qemu:") &&
+        std::ranges::count(kPartsOfVms, name) == 0)
       out.emplace(folder, name);
   }
   return out;

@@ -53,15 +53,19 @@ bool is_installing(const Definitions& vm) {
 
 // A frozen guest refuses most commands. The direct question comes second, because libvirt marks the
 // domain as tainted for it. `read_only` means frozen.
-Probed probe_guest(virDomainPtr domain) {
+// A guest may never answer, and libvirt allows a client only five open calls. So we connect anew.
+Probed probe_guest(const std::string& uri, const actors::VmId& vm) {
+  const drivers::Owned<virConnect> libvirt{virConnectOpen(uri.c_str()), virConnectClose};
+  const drivers::Owned<virDomain> domain{
+      virDomainLookupByUUIDString(libvirt.get(), vm.text().c_str()), virDomainFree};
   constexpr int kTimeoutS = 5;
   long long seconds = 0;
   unsigned nanoseconds = 0;
-  if (virDomainGetTime(domain, &seconds, &nanoseconds, 0) == 0) return found(Condition::ok);
+  if (virDomainGetTime(domain.get(), &seconds, &nanoseconds, 0) == 0) return found(Condition::ok);
   if (std::string_view{virGetLastErrorMessage()}.find("disabled") == std::string_view::npos)
     return found(Condition::timeout);
-  const auto status = drivers::take_text(
-      virDomainQemuAgentCommand(domain, R"({"execute":"guest-fsfreeze-status"})", kTimeoutS, 0));
+  const auto status = drivers::take_text(virDomainQemuAgentCommand(
+      domain.get(), R"({"execute":"guest-fsfreeze-status"})", kTimeoutS, 0));
   return found(status && status->find("frozen") != std::string::npos ? Condition::read_only
                                                                      : Condition::ok);
 }
@@ -129,10 +133,9 @@ void Freezes::ask(virDomainPtr domain, const std::string& xml, VmUses& out) {
       "domain/devices/channel/target[@name='org.qemu.guest_agent.0' and @state='connected']";
   const actors::VmId vm = drivers::id_of(domain);
   Condition guest = Condition::ok;
-  if (!texts_at(xml, kGuestAgent).empty() && virDomainRef(domain) == 0) {
-    const std::shared_ptr<virDomain> own{domain, virDomainFree};  // the job may outlive this call
-    guest = prober_.run(vm.text(), [own] { return probe_guest(own.get()); }).status.condition;
-  }
+  if (!texts_at(xml, kGuestAgent).empty())
+    guest = prober_.run(vm.text(), std::bind_front(probe_guest, prober_.settings().libvirt, vm))
+                .status.condition;
   const std::lock_guard lock{mutex_};
   const unsigned id = virDomainGetID(domain);
   if (guest == Condition::ok) frozen_.erase(id);
