@@ -1,6 +1,7 @@
 #include "tools/base/load_config.h"
 
 #include <grp.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <cstdio>
@@ -49,7 +50,10 @@ std::optional<Loaded> load_config(const std::string& path, const std::string& st
 std::optional<Loaded> load_last_good(const std::string& path) {
   const auto part = drivers::config::load_leniently(path);
   if (!part || !drivers::os::become_service_user(part->drivers.state_dir).ok()) return std::nullopt;
-  auto read = drivers::config::load(part->drivers.state_dir + kLastGood);
+  const std::string copy = part->drivers.state_dir + kLastGood;
+  struct stat file{};
+  if (lstat(copy.c_str(), &file) != 0 || file.st_uid != geteuid()) return std::nullopt;
+  auto read = drivers::config::load(copy);
   auto* loaded = std::get_if<Loaded>(&read);
   if (loaded == nullptr || !loaded->text.starts_with(origin_line(path))) return std::nullopt;
   loaded->text.erase(0, origin_line(path).size());
