@@ -20,6 +20,7 @@ using reactor::Error;
 
 namespace {
 
+constexpr const char* kCannotAct = "the controller cannot act now: ";
 constexpr Duration kOutageEnds{20'000};  // a restart of libvirtd, or a failover of Redis
 
 // Agents report the shared mounts that running VMs use.
@@ -55,7 +56,11 @@ ports::Broker::Ticket Broker::claim(ports::Claim claim) {
 std::optional<reactor::Result<ports::Grant>> Broker::poll(Ticket claim) {
   Open& open = claims_.at(claim);
   if (open.error) return *open.error;
-  if (open.phase == Open::Phase::granted) return ports::Grant{open.claim.vm, open.hosts};
+  if (open.phase == Open::Phase::granted) {
+    if (const auto& why = controller_.reconciler().why_not_leading())
+      return refusal(kCannotAct + *why);
+    return ports::Grant{open.claim.vm, open.hosts};
+  }
   const Step step = advance(claim, open);
   open.stuck_since =
       step.ok() ? std::nullopt : std::optional{open.stuck_since.value_or(loop_.now())};
@@ -68,7 +73,7 @@ std::optional<reactor::Result<ports::Grant>> Broker::poll(Ticket claim) {
 // The call may go out only when the next controller would know of its inhibitor, too.
 Broker::Step Broker::advance(Ticket ticket, Open& open) {
   if (const auto& why = controller_.reconciler().why_not_leading())
-    return Error{Errc::busy, "the controller cannot act now: " + *why};
+    return Error{Errc::busy, kCannotAct + *why};
   if (open.phase == Open::Phase::confirming) return false;
   Step step = open.phase == Open::Phase::queued ? begin(open) : true;
   if (step.ok() && step.value() && open.inhibitor.id.vm) step = vm_rests(open.claim.vm);
@@ -205,6 +210,11 @@ void Broker::note(const Change& change) {
 void Broker::renew(Open& open) {
   open.inhibitor.until = loop_.now() + kInhibitorLease;
   controller_.command(input::InhibitAsked{open.inhibitor});
+}
+
+bool Broker::has_calls() const {
+  return std::ranges::any_of(
+      claims_, [](const auto& one) { return one.second.phase == Open::Phase::granted; });
 }
 
 void Broker::tick() {

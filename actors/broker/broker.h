@@ -17,6 +17,8 @@ class Broker final : public ports::Broker {
   void note(const Change& change);
   /// Renews the inhibitors.
   void tick();
+  /// True while a client changes something.
+  bool has_calls() const;
 
   // These are in directory.cpp.
   bool is_ready() const override { return controller_.reconciler().synced(); }

@@ -28,8 +28,14 @@ Message about_connection(const Message& call, Peer& peer) {
   if (const std::string name = in.optional_text();
       !name.empty() && !name.starts_with("qemu:///system"))
     return failure(VIR_ERR_NO_CONNECT, "this socket serves only qemu:///system; see nemuri uri");
-  peer.open_flags = in.number() & VIR_CONNECT_RO;
+  peer.open_flags |= in.number() & VIR_CONNECT_RO;
   return out.reply();
+}
+
+bool asks_for_secrets(const Message& call) {
+  Decoder in{call.body};
+  in.domain();
+  return call.procedure == proc::get_xml && (in.number() & VIR_DOMAIN_XML_SECURE) != 0;
 }
 
 const char* advice_for(Route route) {
@@ -59,18 +65,20 @@ Call::Step Call::run() {
   if (is_early())
     reply = failure(VIR_ERR_OPERATION_FAILED,
                     "the controller does not know its VMs yet; see nemuri status");
-  else if (peer_.open_flags != 0 && changes_something(procedure_.route))
+  else if (peer_.open_flags != 0 &&
+           (changes_something(procedure_.route) || asks_for_secrets(request_)))
     reply = failure(VIR_ERR_OPERATION_DENIED, "this connection is read-only");
   else
     reply = co_await answer();
-  streams_ = reply.ok() && opens_stream(request_) && exchange_;
-  if (!streams_ || procedure_.route != Route::volume_change) release();  // agents see a console
+  if (reply.ok() && opens_stream(request_) && exchange_) stream_ = Stream::open;
+  if (stream_ == Stream::none || procedure_.route != Route::volume_change)
+    release();  // agents see a console
   reply.type = screen_.get() < 0 ? Type::reply : Type::reply_with_fds;
   reply = as_reply(std::move(reply));
   if (screen_.get() < 0) peer_.send(reply);
   while (screen_.get() >= 0 && !peer_.send_with_fd(reply, screen_.get()))
     co_await kNextPoll;
-  if (streams_) co_await relay_stream();
+  if (stream_ == Stream::open) co_await relay_stream();
   co_return Unit{};
 }
 
@@ -126,7 +134,7 @@ Message Call::as_reply(Message message) const {
 }
 
 void Call::write(Message message) {
-  if (streams_) exchange_->send(std::move(message));
+  if (stream_ != Stream::none) exchange_->send(std::move(message));
 }
 
 Call::Step Call::relay_stream() {
@@ -138,9 +146,13 @@ Call::Step Call::relay_stream() {
     Message next = is_lost ? failure(taken.error()) : std::move(taken).value();
     if (is_lost) next.type = Type::stream;
     status = next.status;
+    if (next.body.empty()) {
+      stream_ = Stream::drained;
+      release();
+    }
     peer_.send(as_reply(std::move(next)));
   }
-  if (procedure_.route == Route::volume_change) ++shared_.volume_changes;  // its format may be new
+  if (request_.procedure == proc::upload) ++shared_.volume_changes;  // its format may be new
   co_return Unit{};
 }
 
@@ -167,7 +179,10 @@ Call::Attempt Call::ask(HostId host, Message call, std::optional<reactor::Durati
   co_return exchange_->take();
 }
 
+// A refresh of volumes may have taken long, so we check the claim again.
 Call::Reply Call::forward(HostId host) {
+  if (const auto grant = broker_.poll(*ticket_); grant && !grant->ok())
+    co_return failure(grant->error());
   outcome_ = Error{Errc::outcome_unknown, "the libvirt client has left"};
   auto reply = co_await ask_by_name(host);
   if (!reply.ok()) {

@@ -17,8 +17,11 @@ class Call {
   bool poll() { return task_.poll(); }
   /// A message of the client for this call's stream.
   void write(Message message);
+  /// True if the client has all data of the stream. Terraform never finishes such a stream.
+  bool is_drained() const { return stream_ == Stream::drained; }
 
  private:
+  enum class Stream { none, open, drained };
   using Claim = actors::ports::Claim;
   using Grant = actors::ports::Grant;
   using Reply = reactor::Task<Message>;
@@ -57,7 +60,7 @@ class Call {
   void remember(const Message& reply);
   Reply change_volume();
   Reply change_all_hosts();
-  Attempt ask_by_name(HostId host);
+  Attempt ask_by_name(HostId host, std::optional<reactor::Duration> limit = {});
   Step refresh_volumes(HostId host);
 
   Peer& peer_;
@@ -70,7 +73,7 @@ class Call {
   std::optional<reactor::Error> outcome_{
       {reactor::Errc::refused, "the libvirt client has given up"}};
   std::optional<Exchange> exchange_;  ///< of the last ask()
-  bool streams_ = false;
+  Stream stream_ = Stream::none;
   reactor::Fd screen_;  ///< goes to the client with the reply
   Step task_ = run();
 };

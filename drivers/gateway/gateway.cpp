@@ -12,6 +12,7 @@ namespace drivers::gateway {
 namespace {
 
 constexpr std::size_t kMaxSessions = 256, kMaxOpenCalls = 64;
+constexpr std::size_t kMaxArgumentBytes = 256 << 10;  // deeper XML would overflow the stack
 constexpr int kMessagesInTurn = 16;  // so that a flood leaves time for the controller
 
 }  // namespace
@@ -68,6 +69,14 @@ void Gateway::Session::poll() {
   peer.settle();
 }
 
+bool Gateway::Session::make_room() {
+  if (calls.size() < kMaxOpenCalls) return true;
+  const auto oldest =
+      std::ranges::find_if(calls, [](const auto& one) { return one.second.is_drained(); });
+  if (oldest != calls.end()) calls.erase(oldest);
+  return calls.size() < kMaxOpenCalls;
+}
+
 void Gateway::Session::take(Message message) {
   constexpr std::uint32_t kPing = 1, kPong = 2;
   const std::uint32_t serial = message.serial;
@@ -76,11 +85,12 @@ void Gateway::Session::take(Message message) {
       peer.send({.procedure = kPong, .type = Type::event, .program = Program::keepalive});
   } else if (message.is_stream()) {
     if (calls.contains(serial)) calls.at(serial).write(std::move(message));
-  } else if (calls.size() < kMaxOpenCalls) {
+  } else if (message.body.size() <= kMaxArgumentBytes && make_room()) {
     calls.try_emplace(serial, peer, events, std::move(message));
   } else {
     const Message refusal =
-        failure(VIR_ERR_OPERATION_FAILED, "this client has too many open calls");
+        failure(VIR_ERR_OPERATION_FAILED,
+                "this call has more than 256 KiB, or its client has too many open calls");
     peer.send(
         {message.procedure, refusal.body, Type::reply, Status::error, serial, message.program});
   }

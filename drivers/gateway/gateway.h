@@ -28,6 +28,8 @@ class Gateway {
     Session(Shared& shared, int fd) : peer(shared, fd) {}
     void poll();
     void take(Message message);
+    /// False: the client has too many open calls.
+    bool make_room();
 
     Peer peer;
     Events events{peer};

@@ -13,7 +13,7 @@ using reactor::Unit;
 
 namespace {
 
-constexpr reactor::Duration kStorageTimeout{30'000};
+constexpr reactor::Duration kStorageTimeout{30'000}, kHostAnswers{120'000};
 constexpr std::size_t kMaxRemembered = 1'024;  // answers, and volumes
 
 std::string key_of(const Message& call) {
@@ -73,7 +73,7 @@ Call::Reply Call::read_host() {
       outcome_.reset();
     }
     if (procedure_.route == Route::volume_read) co_await refresh_volumes(*host);
-    auto reply = co_await ask_by_name(*host);
+    auto reply = co_await ask_by_name(*host, kHostAnswers);
     if (reply.ok()) {
       remember(reply.value());
       co_return std::move(reply).value();
@@ -102,6 +102,7 @@ Call::Reply Call::change_volume() {
   const HostId host = grant.value().hosts.front();
   co_await refresh_volumes(host);
   Message reply = co_await forward(host);
+  if (request_.procedure == proc::download) co_return reply;
   if (shared_.refreshed_at[host] == shared_.volume_changes++) ++shared_.refreshed_at[host];
   shared_.last_answers.clear();
   if (shared_.made.size() >= kMaxRemembered) shared_.made.clear();
@@ -128,7 +129,7 @@ Call::Reply Call::change_all_hosts() {
     set_uuid(request_, uuid_in(reply, procedure_.object));
   std::string failures;
   for (const HostId& host : others) {
-    const auto there = co_await ask_by_name(host);
+    const auto there = co_await ask_by_name(host, kHostAnswers);
     const Fault fault = fault_in(there.ok() ? there.value() : failure(there.error()));
     if (!needs_no_change(request_, fault))
       failures += "; not on " + host.text + ": " + actors::in_quotes(fault.text);
@@ -141,21 +142,21 @@ Call::Reply Call::change_all_hosts() {
 
 // libvirt finds a storage pool or a network by its UUID. Where people have defined it on each host,
 // only its name is the same. A definition without a UUID is meant to be new.
-Call::Attempt Call::ask_by_name(HostId host) {
+Call::Attempt Call::ask_by_name(HostId host, std::optional<reactor::Duration> limit) {
   Message call = request_;
   Decoder in{request_.body};
   const bool defines = procedure_.route == Route::shared_define;
   if (lookup_of(procedure_.object) && (!defines || call.body.find("<uuid>") != std::string::npos)) {
     const std::string name = defines ? xml::name_in(in.text()) : in.text();
     const Message lookup = Encoder{}.text(name).call(*lookup_of(procedure_.object));
-    auto found = co_await ask(host, lookup);
+    auto found = co_await ask(host, lookup, kHostAnswers);
     if (!found.ok() || (!found.value().ok() && !defines)) co_return found;
     const VmId uuid = uuid_in(found.value(), procedure_.object);
     in.uuid();
     if (!defines) call.body = Encoder{}.text(name).uuid(uuid).raw(in.rest()).take();
     if (defines && found.value().ok()) set_uuid(call, uuid);
   }
-  co_return co_await ask(host, call);
+  co_return co_await ask(host, call, limit);
 }
 
 // libvirt refuses a refresh while it builds a volume. The next call then tries again.

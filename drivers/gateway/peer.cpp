@@ -10,7 +10,7 @@ namespace drivers::gateway {
 namespace {
 
 constexpr std::size_t kMaxCallBytes = 8 << 20;  // Go's client uploads 4 MiB at a time
-constexpr reactor::Duration kClientReadsWithin{30'000};
+constexpr reactor::Duration kReadsWithin{120'000};
 
 std::string client_of(int fd) {
   ucred client{};
@@ -53,6 +53,7 @@ std::optional<Message> Peer::next() {
   drained_ = false;
   if (!channel_ || is_congested() || std::ranges::any_of(links_, &Link::is_congested))
     return std::nullopt;
+  flowed_at_ = shared_.loop.now();
   auto out = framer_.next();
   drained_ = !out;
   if (framer_.is_broken()) channel_.reset();
@@ -87,14 +88,15 @@ std::optional<HostId> Peer::any_host() {
 }
 
 void Peer::settle() {
+  const bool is_stuck = shared_.loop.now() - flowed_at_ > kReadsWithin;
   for (Link& link : links_) {
     if (const auto uri = shared_.broker.uri_of(link.host()); !uri.ok())
       link.fail(uri.error().detail);
+    if (is_stuck && link.is_congested()) link.fail("it takes no more data");
     link.set_reading(!is_congested());
   }
   links_.remove_if([](const Link& link) { return link.error() && !link.is_in_use(); });
-  if (!is_congested()) flowed_at_ = shared_.loop.now();
-  if (shared_.loop.now() - flowed_at_ > kClientReadsWithin) channel_.reset();
+  if (is_stuck && is_congested()) channel_.reset();
   if (channel_ && std::exchange(reading_, drained_) != drained_) channel_->set_reading(drained_);
 }
 

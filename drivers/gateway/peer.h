@@ -36,7 +36,7 @@ class Peer {
   const std::string& who() const { return who_; }
   std::uint32_t open_flags = 0;
 
-  /// True if the client has left, breaks the protocol, or has read nothing for 30 s.
+  /// True if the client has left, breaks the protocol, or has read nothing for two minutes.
   bool is_gone() const { return !channel_; }
   /// None: nothing has come, or one side must first read what it was sent.
   std::optional<Message> next();
@@ -61,7 +61,7 @@ class Peer {
   std::optional<net::Channel> channel_;
   Framer framer_;
   bool drained_ = true, reading_ = true;
-  reactor::Instant flowed_at_;
+  reactor::Instant flowed_at_;  ///< when no side was congested
   std::list<Link> links_;
   std::optional<HostId> any_host_;
 };

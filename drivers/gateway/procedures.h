@@ -44,6 +44,8 @@ enum : std::uint32_t {
   start_with_flags = 196,
   get_vcpus = 200,
   is_updated = 202,
+  upload = 208,
+  download = 209,
   get_state = 212,
   get_metadata = 265,
   list_all = 273,

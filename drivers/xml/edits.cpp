@@ -21,13 +21,11 @@ std::string name_in(const std::string& xml) {
 std::string without_secrets(const std::string& xml) {
   pugi::xml_document document;
   document.load_buffer(xml.data(), xml.size(), pugi::parse_default | pugi::parse_ws_pcdata);
-  bool any = false;
-  while (auto node = document.select_node("//graphics[@passwd] | //source[cookies]").node()) {
-    node.remove_attribute("passwd");
-    node.remove_child("cookies");
-    any = true;
-  }
-  return any ? text_of(document.document_element()) : xml;
+  const auto secrets = document.select_nodes("//graphics/@passwd | //source/cookies/cookie/text()");
+  for (const pugi::xpath_node& one : secrets)
+    one.attribute() ? one.parent().remove_attribute(one.attribute())
+                    : one.parent().remove_child(one.node());
+  return secrets.empty() ? xml : text_of(document.document_element());
 }
 
 std::optional<std::string> metadata_in(const std::string& xml, const std::string& uri) {

@@ -138,6 +138,26 @@ TEST_CASE_FIXTURE(Socket, "gateway: a kept definition shows its password only on
             .value()
             .body.find("secret") != std::string::npos);
   CHECK(broker.claims == 0);
+  for (const unsigned flags : {unsigned{VIR_CONNECT_RO}, 0U}) {
+    call(Encoder{}.number(0).number(flags).call(proc::open));
+    CHECK_FALSE(call(about(1).number(VIR_DOMAIN_XML_SECURE).call(proc::get_xml)).value().ok());
+  }
+}
+
+TEST_CASE_FIXTURE(Socket, "gateway: downloads that the client never finishes hold nothing") {
+  answer(reaches_host({proc::list_pools}), "");
+  client.read();
+  for (Message download{proc::download}; download.serial < 100; ++download.serial) {
+    REQUIRE_FALSE(call(download));
+    if (download.serial == 0) answer(host.read().value(), "");  // the refresh finds no pools
+    const Message asked = host.read().value();
+    answer(asked, "");
+    REQUIRE(client.read().value().ok());
+    host.write(Message{asked.procedure, "", Type::stream, Status::more, asked.serial}.bytes());
+    run();
+    REQUIRE(client.read().value().is_stream());
+  }
+  CHECK(broker.outcomes.size() == 100);
 }
 
 TEST_CASE("gateway: two VMs never have one id") {

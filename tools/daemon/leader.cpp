@@ -240,7 +240,7 @@ void Leader::wind_down() {
 void Leader::leave_when_done() {
   if (!leaving_at_ || left_) return;
   constexpr reactor::Duration kClientsPoll{1'500};  // so that they learn how a migration has ended
-  if (controller_.migrations() > 0) done_at_ = loop_.now() + kClientsPoll;
+  if (controller_.migrations() > 0 || broker_.has_calls()) done_at_ = loop_.now() + kClientsPoll;
   if (hands_over_ || loop_.now() >= done_at_ || loop_.now() >= *leaving_at_) leave();
 }
 
