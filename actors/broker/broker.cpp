@@ -44,7 +44,7 @@ reactor::Result<HostId> quickest_host(const Pool& pool) {
 
 ports::Broker::Ticket Broker::claim(ports::Claim claim) {
   const Ticket ticket = ++tickets_;
-  const bool of_vm = claim.kind == ClaimKind::vm || claim.kind == ClaimKind::start;
+  const bool of_vm = claim.kind != ClaimKind::host && claim.kind != ClaimKind::all_hosts;
   Inhibitor inhibitor{{.name = fmt::format("call-{}-{}", controller_.reconciler().epoch(), ticket)},
                       of_vm ? Inhibit::all : Inhibit::sleep,
                       Holder::call,
@@ -127,11 +127,18 @@ bool Broker::is_taken(const Open& open) const {
          (claim.kind == ClaimKind::start && std::ranges::any_of(pool().hosts, starts_it));
 }
 
-// If the VM runs already, libvirt says so.
+// If the VM runs already, libvirt says so. A VM that a client has just made cannot run on a silent
+// host.
 Broker::Step Broker::begin_with_vm(Open& open) {
   const auto vm = find(open.claim.vm);
   if (!vm) return Error{Errc::vanished, "the VM no longer exists"};
   if (open.claim.kind != ClaimKind::start || vm->active) return true;
+  if (const Inhibitor* grace = pool().inhibitors.find({vm->id, {}, kGraceName});
+      grace && grace->memory != Kib{} && !pool().is_in_repair(vm->id)) {
+    open.starts_on = vm->host;
+    controller_.command(input::CreateAsked{vm->id, vm->host, vm->name, grace->memory, true});
+    return true;
+  }
   const auto start =
       commands::accept({loop_.now(), controller_.reconciler()}, api::Start{{}, vm->id.text()});
   if (!start.ok()) return refusal(start.error().detail);
@@ -227,8 +234,7 @@ void Broker::tick() {
 void Broker::release(Ticket claim, std::optional<Error> error) {
   const Open open = std::move(claims_.extract(claim).mapped());
   if (open.phase == Open::Phase::queued) return;
-  std::vector<Input> inputs;
-  if (!error || error->code != Errc::refused) inputs = graces_after(open);
+  std::vector<Input> inputs = graces_after(open, !error || error->code != Errc::refused);
   if (open.starts_on) {
     input::ActDone done{*open.starts_on, open.claim.vm, ports::DomainAct::start, {}};
     if (error) done.failure = {error->code, error->detail};
@@ -238,8 +244,8 @@ void Broker::release(Ticket claim, std::optional<Error> error) {
   controller_.commands(std::move(inputs));
 }
 
-// One change is usually followed by more.
-std::vector<Input> Broker::graces_after(const Open& open) const {
+// One change is usually followed by more, and a failure by another attempt.
+std::vector<Input> Broker::graces_after(const Open& open, bool changed) const {
   std::vector<Input> out;
   const auto add = [&](const InhibitorId& id, const char* what, Duration time, Kib memory) {
     const Inhibitor* known = pool().inhibitors.find(id);
@@ -253,14 +259,13 @@ std::vector<Input> Broker::graces_after(const Open& open) const {
                                           memory}});
   };
   const auto& vm = open.inhibitor.id.vm;
-  if (vm)
+  if (vm && changed && open.claim.kind != ClaimKind::guest)
     add({vm, {}, kGraceName}, " has changed it",
         find(*vm) ? pool().settings.hold_manual : Duration{},
         open.starts_on ? Kib{} : open.inhibitor.memory);
   if (vm && pool().vms.contains(*vm)) return out;
   for (const HostId& host : open.hosts)
-    add({{}, host, kGraceName}, " has changed something there", pool().settings.power.manual_grace,
-        {});
+    add({{}, host, kGraceName}, " has worked there", pool().settings.power.manual_grace, {});
   return out;
 }
 

@@ -58,7 +58,7 @@ class Broker final : public ports::Broker {
   Step vm_rests(const VmId& vm) const;
   Step find_hosts(Open& open) const;
   void renew(Open& open);
-  std::vector<Input> graces_after(const Open& open) const;
+  std::vector<Input> graces_after(const Open& open, bool changed) const;
 
   const reactor::Scheduler& loop_;
   Controller& controller_;

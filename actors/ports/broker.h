@@ -21,6 +21,7 @@ struct PoolVm {
 struct Claim {
   enum class Kind {
     vm,        ///< the VM rests on a host that is awake
+    guest,     ///< the same, but the VM gets no grace afterwards
     start,     ///< besides, it has room there, and runs nowhere
     host,      ///< `host` stays awake; if that is empty, any host
     all_hosts  ///< all that nemuri can wake

@@ -41,9 +41,9 @@ bool asks_for_secrets(const Message& call) {
 const char* advice_for(Route route) {
   if (route == Route::migration)
     return "this address is the whole pool; to move a VM, type `nemuri migrate VM [HOST]`";
-  if (route == Route::restore)
-    return "saved memory may be old, and then destroys the disks; if the VM has not run since, "
-           "type `nemuri wake HOST`, and use virsh on that host";
+  if (route == Route::saved_memory)
+    return "nemuri starts no VM from saved memory, because old memory destroys the disks; shut the "
+           "VM down instead, or type `nemuri inhibit VM`, and use virsh on its host";
   return "this call is for a single host, but this address is the whole pool; type `nemuri wake "
          "HOST`, and use virsh on that host";
 }
@@ -89,6 +89,7 @@ Call::Reply Call::answer() {
     case vm_read:
     case snapshot_read: return read_vm(request_);
     case vm_change:
+    case guest_command:
     case disk_change:
     case start:
     case define: return change_vm();
@@ -103,7 +104,7 @@ Call::Reply Call::answer() {
     case list:
     case unsubscribe:
     case migration:
-    case restore:
+    case saved_memory:
     case one_host: break;
   }
   return answer_alone();

@@ -27,6 +27,7 @@ std::map<std::uint32_t, Procedure> make_table() {
   add({snapshot_read}, 187, 188, 189, 190, 191, 274, 413, 415);
   add({snapshot_read, snapshot}, 186, 244, 246, 247, 271, 272, 275, 412, 414, 416);
   add({vm_change, snapshot}, 192, 193, 417);
+  add({vm_change, running_vm}, 12, 27, 28, 33, 34, 234, 258, 335, 336);
   add({disk_change}, 8, 160, 174);
   add({start}, 9, 196);
   add({define}, 10, 11, 350);
@@ -60,7 +61,7 @@ std::map<std::uint32_t, Procedure> make_table() {
   add({unsubscribe}, 314, 317, 369, 375, 381);
   add({migration}, 61, 62, 63, 108, 109, 148, 213, 214, 215, 216, 217, 218, 302, 303, 304, 305, 306,
       307, 364);
-  add({restore}, 54, 233, 235, 236, 441);
+  add({saved_memory}, 54, 55, 182, 232, 233, 235, 236, 440, 441);
   add({one_host}, 105, 106, 118, 119, 120, 123, 124, 131, 132, 133, 134, 167, 168, 220, 221, 222,
       250, 288, 301, 309, 310, 347, 399, 400, 406, 408, 410, 419, 428, 429, 430, 434, 443, 447);
   return out;
@@ -73,7 +74,7 @@ Procedure procedure_of(const Message& call) {
   static const auto kTable = make_table();
   if (call.program == Program::qemu &&
       (call.procedure == kMonitorCommand || call.procedure == kAgentCommand))
-    return {};
+    return {Route::guest_command, Object::running_vm};
   if (call.program != Program::remote) return {Route::one_host};
   const Procedure found = kTable.contains(call.procedure) ? kTable.at(call.procedure) : Procedure{};
   return call.type == Type::call || found.route == Route::graphics ? found
@@ -82,7 +83,7 @@ Procedure procedure_of(const Message& call) {
 
 bool changes_something(Route route) {
   using enum Route;
-  constexpr std::array kChanges{vm_change, disk_change,   start,         define,
+  constexpr std::array kChanges{vm_change, guest_command, disk_change,   start,        define,
                                 graphics,  volume_change, shared_define, shared_change};
   return std::ranges::count(kChanges, route) > 0;
 }

@@ -71,6 +71,7 @@ enum class Route {
   snapshot_read,  ///< the same, but it waits for a migration, which takes the snapshots away
   vm_change,      ///< to the VM's host, when that is awake and the VM rests
   disk_change,    ///< the same, and the host must know all volumes
+  guest_command,  ///< a change, but without a grace, because monitoring sends these all day
   start,
   define,         ///< brings XML, perhaps of a new VM
   graphics,       ///< asks for a socket to the VM's screen
@@ -82,12 +83,12 @@ enum class Route {
   subscribe,
   unsubscribe,
   migration,  ///< this and the next two are refused
-  restore,
+  saved_memory,
   one_host
 };
 
 /// The first argument of a call; for `shared_define`, what it defines.
-enum class Object { other, snapshot, volume, pool, network, filter };
+enum class Object { other, running_vm, snapshot, volume, pool, network, filter };
 
 struct Procedure {
   Route route = Route::vm_change;

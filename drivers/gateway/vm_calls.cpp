@@ -28,6 +28,15 @@ VmId random_uuid() {
   return {(bits(source) & ~0xf000ULL) | 0x4000, bits(source) >> 2 | 1ULL << 63};  // version 4
 }
 
+// For a moment, the source of a migration has the VM as shut off.
+bool shows_no_run(const Message& call, const Message& reply) {
+  Decoder in{call.body};
+  in.domain();
+  return call.procedure == proc::get_xml &&
+         (in.number() & (VIR_DOMAIN_XML_INACTIVE | VIR_DOMAIN_XML_MIGRATABLE)) == 0 &&
+         xml::texts_at(Decoder{reply.body}.text(), "domain/@id").empty();
+}
+
 /// The client completes the connection, so this never blocks.
 reactor::Fd connect_to(const std::string& address, const std::string& port) {
   addrinfo hints{}, *found = nullptr;
@@ -69,7 +78,8 @@ Call::Reply Call::read_vm(Message call) {
                         "only the VM's host knows this, but " + uri.error().detail);
     auto reply = co_await ask(vm->host, call);
     const auto after = broker_.find(wanted.vm);
-    const bool good = reply.ok() && reply.value().ok();
+    const bool good =
+        reply.ok() && reply.value().ok() && !(vm->migrates && shows_no_run(call, reply.value()));
     if (after && (after->host != vm->host || after->migrates != vm->migrates)) continue;
     if (good && call.procedure == proc::get_xml)
       co_return Encoder{}
@@ -125,11 +135,16 @@ Call::Reply Call::read_stats() {
 
 // The client's next call must see this change, so the core reads the VM before we reply.
 Call::Reply Call::change_vm() {
+  if (procedure_.object == Object::running_vm)
+    if (const auto vm = broker_.find(domain().vm);
+        vm && !vm->active && !broker_.uri_of(vm->host).ok())
+      co_return failure(VIR_ERR_OPERATION_INVALID, "domain is not running");
   const auto claim = procedure_.route == Route::define ? claim_for_definition() : claim_for_vm();
   if (!claim.ok()) co_return failure(claim.error());
   const auto grant = co_await acquire(claim.value());
   if (!grant.ok()) co_return failure(grant.error());
   const HostId host = grant.value().hosts.front();
+  if (procedure_.route == Route::guest_command) co_return co_await forward(host);
   if (procedure_.route != Route::vm_change) co_await refresh_volumes(host);
   Message reply = co_await forward(host);
   const auto refresh = broker_.refresh(host, grant.value().vm);
@@ -148,6 +163,7 @@ reactor::Result<actors::ports::Claim> Call::claim_for_vm() {
     if (std::ranges::count(broker_.vms(), in.optional_text(), &PoolVm::name) > 0)
       return Error{Errc::refused, "the pool already has a VM with this name"};
   }
+  if (procedure_.route == Route::guest_command) return Claim{Claim::Kind::guest, domain().vm};
   return Claim{procedure_.route == Route::start ? Claim::Kind::start : Claim::Kind::vm,
                domain().vm};
 }

@@ -61,13 +61,14 @@ class Socket(ToolsTest):
         for line, text in (("list --all --title", "shut off +my VM"), ("dominfo a", "65536 KiB"), ("dumpxml a", "<name>a<"),
                            ("domstats a", "state.state=5"), ("snapshot-list a", "^$"), ("pool-info shared", "running")):
             self.assertRegex(self.pool(line), text)
+        self.assertIn("not running", self.pool("shutdown a", check=False))
         self.assertEqual(self.lab.wakes_of("h3"), wakes)
         self.pool("start a --paused")
         self.assertEqual(self.states("a"), {"h3": "paused"})
         self.replay()
 
     def test_a_change_waits_for_a_migration_and_a_failure_ends_only_its_calls(self):
-        self.begin(awake=("h1", "h2"))
+        self.begin(awake=("h1", "h2"), hold={"manual": "10m"})
         self.pool(f"define {self.file('a.xml', tiny_vm('a'))}; start a")
         self.is_free("a")
         self.slow_link("h1", 1)
@@ -89,7 +90,7 @@ class Socket(ToolsTest):
         self.lab("kill-libvirtd", "h2")
         self.addCleanup(self.lab, "start-libvirtd", "h2")
         self.assertRaisesRegex(libvirt.libvirtError, "h2", pool.lookupByName("a").suspend)
-        pool.createXML(tiny_vm("b"))
+        pool.defineXML(tiny_vm("b")).create()
         self.assertEqual(sorted(vm.name() for vm, _ in pool.getAllDomainStats()), ["a", "b"])
         until(lambda: not self.inhibitors("lab"), 60, "the inhibitor of the lost call ends")
 
