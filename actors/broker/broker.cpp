@@ -23,15 +23,6 @@ namespace {
 constexpr const char* kCannotAct = "the controller cannot act now: ";
 constexpr Duration kOutageEnds{20'000};  // a restart of libvirtd, or a failover of Redis
 
-// Agents report the shared mounts that running VMs use.
-bool is_on_shared_storage(const Pool& pool, const std::string& path) {
-  return std::ranges::any_of(pool.vms, [&](const auto& vm) {
-    return std::ranges::any_of(vm.second.attachments.backends, [&](const std::string& mount) {
-      return path.starts_with(mount + '/');
-    });
-  });
-}
-
 reactor::Result<HostId> quickest_host(const Pool& pool) {
   const Host* best = nullptr;
   for (const Host* host : pool.in_order())
@@ -147,16 +138,31 @@ Broker::Step Broker::begin_with_vm(Open& open) {
   return true;
 }
 
+// Empty: all hosts have them.
+reactor::Result<HostId> Broker::host_with_files(const ports::Claim& claim) const {
+  for (const auto& [path, host] : claim.files) {
+    if (is_shared(path)) continue;
+    if (!host.text.empty()) return host;
+    for (const auto& [id, one] : pool().hosts)
+      if (one.actor.duties().find(ports::kControllerDuty) != std::string::npos) return id;
+    return refusal("no host has " + in_quotes(path) +
+                   "; run virt-install as a member of socket.admin_group instead of root, so that "
+                   "it uploads this file");
+  }
+  return HostId{};
+}
+
 // A mere definition needs no room, so any host takes it if none has room.
 Broker::Step Broker::begin_with_new_vm(Open& open) {
   const ports::Claim& claim = open.claim;
   const ports::VmRequirements& vm = *claim.definition;
   if (std::string why = why_not_create(pool(), vm.vm, clean_name(vm.name)); !why.empty())
     return refusal(std::move(why));
-  const bool is_free = std::ranges::all_of(
-      claim.files, [&](const auto& path) { return is_on_shared_storage(pool(), path); });
+  const auto tied_to = host_with_files(claim);
+  if (!tied_to.ok()) return tied_to.error();
+  const bool is_free = tied_to.value().text.empty();
   const auto place = commands::accept({loop_.now(), controller_.reconciler()},
-                                      api::Place{{}, {}, is_free ? HostId{} : claim.host}, vm);
+                                      api::Place{{}, {}, tied_to.value()}, vm);
   if (!place.ok() && (claim.kind == ClaimKind::start || !is_free)) return place.error();
   const auto host = place.ok() ? *place.value().answer.host : quickest_host(pool());
   if (!host.ok()) return host.error();

@@ -27,6 +27,8 @@ class Broker final : public ports::Broker {
   const ports::Definitions& definitions() const override { return controller_.definitions(); }
   std::vector<HostId> hosts() const override;
   reactor::Result<std::string> uri_of(const HostId& host) const override;
+  bool is_shared(const std::string& path) const override;
+  std::optional<std::string> object_name(const std::string& uuid) const override;
   Ticket refresh(const HostId& host, const VmId& vm) override;
   bool is_done(Ticket refresh) const override { return !refreshes_.contains(refresh); }
 
@@ -53,6 +55,7 @@ class Broker final : public ports::Broker {
   Step begin(Open& open);
   Step begin_with_vm(Open& open);
   Step begin_with_new_vm(Open& open);
+  reactor::Result<HostId> host_with_files(const ports::Claim& claim) const;
   bool is_taken(const Open& open) const;
   std::optional<VmId> vm_like(const ports::VmRequirements& definition) const;
   Step vm_rests(const VmId& vm) const;

@@ -85,6 +85,21 @@ reactor::Result<std::string> Broker::uri_of(const HostId& host) const {
                   is_usable(actor.state()) ? "wake" : "explain")};
 }
 
+bool Broker::is_shared(const std::string& path) const {
+  const auto holds_it = [&](const std::string& mount) { return path.starts_with(mount + '/'); };
+  return std::ranges::any_of(pool().vms, [&](const auto& vm) {
+    return std::ranges::any_of(vm.second.attachments.backends, holds_it);
+  });
+}
+
+std::optional<std::string> Broker::object_name(const std::string& uuid) const {
+  for (const auto& [id, host] : pool().hosts)
+    if (const auto& info = host.actor.info();
+        info && info->facts && info->facts->objects.contains(uuid))
+      return info->facts->objects.at(uuid);
+  return std::nullopt;
+}
+
 // A migration polls its hosts itself, and counts their answers.
 ports::Broker::Ticket Broker::refresh(const HostId& host, const VmId& vm) {
   const Ticket ticket = ++tickets_;

@@ -31,8 +31,9 @@ struct Claim {
   /// Set instead of `vm` if the call brings XML. If the pool lacks this VM, it gets a host.
   std::optional<VmRequirements> definition{};
   HostId host{};
-  std::vector<std::string> files{};  ///< of a new VM; only `host` has them, unless they are shared
-  std::string who{};                 ///< for people
+  /// Paths of a new VM, each with a host that has it. No host: it is on the controller's machine.
+  std::map<std::string, HostId> files{};
+  std::string who{};  ///< for people
 };
 
 struct Grant {
@@ -55,6 +56,11 @@ class Broker {
   virtual std::vector<HostId> hosts() const = 0;
   /// The URI of such a host. Errors: unreachable, with advice.
   virtual reactor::Result<std::string> uri_of(const HostId& host) const = 0;
+
+  /// True if the path is on a shared mount. nemuri knows only the mounts that running VMs use.
+  virtual bool is_shared(const std::string& path) const = 0;
+  /// The name of the storage pool or network that has this UUID on some host.
+  virtual std::optional<std::string> object_name(const std::string& uuid) const = 0;
 
   virtual Ticket claim(Claim claim) = 0;
   /// None: the claim still waits. Errors: refused, vanished (no such VM).

@@ -5,6 +5,7 @@
 // come in its agent's info (HostFacts). Source: design.md §7, libvirt.md §1.
 #pragma once
 
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -188,6 +189,8 @@ constexpr auto names(ClockState) {
 /// The ports for incoming migrations, unless qemu.conf sets others.
 inline constexpr std::int64_t kFirstPort = 49'152, kLastPort = 49'215;
 
+inline constexpr const char* kControllerDuty = "nemuri controller";
+
 /// What only the host's agent can see.
 struct HostFacts {
   std::int64_t version = 2;  ///< from version 2, the agent answers probes
@@ -200,6 +203,8 @@ struct HostFacts {
   std::vector<std::string> duties{};
   /// Other programs that listen on the network, and containers. They do not keep the host awake.
   std::vector<std::string> services{};
+  /// The names of its storage pools and networks, by their UUIDs.
+  std::map<std::string, std::string> objects{};
   /// The host's UUID, from the agent's own libvirt. None: not known.
   std::optional<std::string> machine{};
   /// The host has S3, or a suspend command. None: not known.
@@ -212,6 +217,7 @@ struct HostFacts {
     archive("address_here", self.address_here)("clock", self.clock)("duties", self.duties);
     archive("machine", self.machine)("can_suspend", self.can_suspend);
     archive("manager_postcopy", self.manager_postcopy)("services", self.services);
+    archive("objects", self.objects);
   }
   friend bool operator==(const HostFacts&, const HostFacts&) = default;
 };

@@ -95,7 +95,9 @@ Call::Reply Call::answer() {
     case define: return change_vm();
     case graphics: return open_graphics();
     case host_read:
-    case volume_read: return read_host();
+    case volume_read: return read_host(request_);
+    case uuid_lookup: return find_by_uuid();
+    case volume_lookup: return find_volume();
     case volume_change: return change_volume();
     case shared_define:
     case shared_change: return change_all_hosts();
@@ -185,7 +187,7 @@ Call::Reply Call::forward(HostId host) {
   if (const auto grant = broker_.poll(*ticket_); grant && !grant->ok())
     co_return failure(grant->error());
   outcome_ = Error{Errc::outcome_unknown, "the libvirt client has left"};
-  auto reply = co_await ask_by_name(host);
+  auto reply = co_await ask_by_name(host, request_);
   if (!reply.ok()) {
     outcome_ = reply.error();
     co_return failure(reply.error());

@@ -56,11 +56,16 @@ class Call {
 
   // These are in host_calls.cpp.
   std::optional<HostId> host_for_call();
-  Reply read_host();
-  void remember(const Message& reply);
+  Reply read_host(Message call);
+  void remember(const Message& call, const Message& reply);
+  Reply find_by_uuid();
+  Reply find_volume();
+  Attempt find_volume_on(HostId host);
+  void note_volume(const HostId& host, const Message& reply);
+  reactor::Task<bool> is_on_local_devices(HostId host);
   Reply change_volume();
   Reply change_all_hosts();
-  Attempt ask_by_name(HostId host, std::optional<reactor::Duration> limit = {});
+  Attempt ask_by_name(HostId host, Message call, std::optional<reactor::Duration> limit = {});
   Step refresh_volumes(HostId host);
 
   Peer& peer_;

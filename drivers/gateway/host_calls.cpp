@@ -6,6 +6,7 @@
 #include "actors/base/text.h"
 #include "drivers/gateway/call.h"
 #include "drivers/xml/edits.h"
+#include "drivers/xml/node_text.h"
 
 namespace drivers::gateway {
 
@@ -14,7 +15,7 @@ using reactor::Unit;
 namespace {
 
 constexpr reactor::Duration kStorageTimeout{30'000}, kHostAnswers{120'000};
-constexpr std::size_t kMaxRemembered = 1'024;  // answers, and volumes
+constexpr std::size_t kMaxRemembered = 1'024, kMaxVolumes = 16'384;
 
 std::string key_of(const Message& call) {
   return Encoder{}.number(call.procedure).raw(call.body).take();
@@ -25,6 +26,26 @@ std::pair<std::string, std::string> volume_in(const Message& message) {
   Decoder in{message.body};
   const std::string pool = in.text(), name = in.text();
   return {pool + '/' + name, in.text()};
+}
+
+std::string pool_and_name(const Message& lookup) {
+  Decoder in{lookup.body};
+  const std::string pool = in.text();
+  in.uuid();
+  return pool + '/' + in.text();
+}
+
+/// The hosts of the VMs that may name this path or POOL/NAME.
+std::vector<HostId> hosts_that_use(const actors::ports::Broker& broker, const std::string& key) {
+  const std::string name = key.substr(key.rfind('/') + 1);
+  const std::string as_file = (key.starts_with('/') ? "'" + key : '/' + name) + "'",
+                    as_volume = "volume='" + name + "'";
+  std::vector<HostId> out;
+  for (const auto& [id, kept] : broker.definitions().all())
+    if (kept.xml.find(as_file) != std::string::npos ||
+        kept.xml.find(as_volume) != std::string::npos)
+      if (const auto vm = broker.find(id)) out.push_back(vm->host);
+  return out;
 }
 
 // The host lacks the object, or has it in this state already. A shared folder is deleted only once.
@@ -49,21 +70,21 @@ VmId uuid_in(const Message& reply, Object object) {
 
 }  // namespace
 
-// Only its maker may have a new volume.
+// A volume may be local.
 std::optional<HostId> Call::host_for_call() {
-  const auto made =
-      shared_.made.find(procedure_.object == Object::volume ? volume_in(request_).first : "");
-  if (made != shared_.made.end() && broker_.uri_of(made->second.host).ok())
-    return made->second.host;
+  const auto seen =
+      shared_.volumes.find(procedure_.object == Object::volume ? volume_in(request_).first : "");
+  if (seen != shared_.volumes.end() && broker_.uri_of(seen->second.host).ok())
+    return seen->second.host;
   return peer_.any_host();
 }
 
 // Only if all hosts sleep, and nobody has asked this before, a host must wake.
-Call::Reply Call::read_host() {
+Call::Reply Call::read_host(Message call) {
   for (const auto end = now() + kRetryFor;;) {
     auto host = host_for_call();
-    if (!host && shared_.last_answers.contains(key_of(request_)))
-      co_return shared_.last_answers.at(key_of(request_));
+    if (!host && shared_.last_answers.contains(key_of(call)))
+      co_return shared_.last_answers.at(key_of(call));
     if (!host) {
       release();
       const Claim any{Claim::Kind::host};
@@ -72,10 +93,11 @@ Call::Reply Call::read_host() {
       host = grant.value().hosts.front();
       outcome_.reset();
     }
-    if (procedure_.route == Route::volume_read) co_await refresh_volumes(*host);
-    auto reply = co_await ask_by_name(*host, kHostAnswers);
+    if (procedure_.route == Route::volume_read || procedure_.route == Route::volume_lookup)
+      co_await refresh_volumes(*host);
+    auto reply = co_await ask_by_name(*host, call, kHostAnswers);
     if (reply.ok()) {
-      remember(reply.value());
+      remember(call, reply.value());
       co_return std::move(reply).value();
     }
     if (now() >= end) co_return failure(reply.error());
@@ -84,15 +106,84 @@ Call::Reply Call::read_host() {
 }
 
 // After its refresh, a client expects all hosts to know the new files.
-void Call::remember(const Message& reply) {
+void Call::remember(const Message& call, const Message& reply) {
   constexpr std::size_t kMaxBytes = 64 << 10;
-  if (request_.procedure == proc::pool_refresh) ++shared_.volume_changes;
-  if (!reply.ok() || request_.procedure == proc::secret_value ||
-      request_.body.size() + reply.body.size() > kMaxBytes)
+  if (call.procedure == proc::pool_refresh) ++shared_.volume_changes;
+  if (!reply.ok() || call.procedure == proc::secret_value ||
+      call.body.size() + reply.body.size() > kMaxBytes)
     return;
   if (shared_.last_answers.size() >= kMaxRemembered)
     shared_.last_answers.erase(std::prev(shared_.last_answers.end()));
-  shared_.last_answers[key_of(request_)] = reply;
+  shared_.last_answers[key_of(call)] = reply;
+}
+
+// Terraform's state has the UUIDs of the host that it once used.
+Call::Reply Call::find_by_uuid() {
+  const VmId uuid = Decoder{request_.body}.uuid();
+  const auto name = broker_.object_name(uuid.text());
+  if (!name) co_return co_await read_host(request_);
+  const Message by_name = Encoder{}.text(*name).call(
+      request_.procedure == proc::network_by_uuid ? proc::network_lookup : proc::pool_lookup);
+  Message reply = co_await read_host(by_name);
+  if (reply.ok()) reply = Encoder{}.text(*name).uuid(uuid).reply();
+  co_return reply;
+}
+
+// If Terraform misses a volume, it replaces the volume and its VM. It asks by path. So one host's
+// "no" to a local path is not the answer, and the host of the volume's VM even wakes for it.
+Call::Reply Call::find_volume() {
+  const bool by_path = procedure_.object != Object::pool;
+  const std::string key = by_path ? Decoder{request_.body}.text() : pool_and_name(request_);
+  if (broker_.is_shared(key)) co_return co_await read_host(request_);
+  const std::vector<HostId> users = hosts_that_use(broker_, key);
+  std::vector<HostId> hosts = users;
+  if (shared_.volumes.contains(key)) hosts.push_back(shared_.volumes.at(key).host);
+  if (const auto any = peer_.any_host()) hosts.push_back(*any);
+  if (by_path) std::ranges::copy(broker_.hosts(), std::back_inserter(hosts));
+  std::set<HostId> asked;
+  std::optional<Message> doubt;
+  for (const HostId& host : hosts) {
+    if (!broker_.uri_of(host).ok() || !asked.insert(host).second) continue;
+    const auto reply = co_await find_volume_on(host);
+    if (reply.ok() && reply.value().ok()) co_return reply.value();
+    if (!reply.ok() && std::ranges::count(users, host) > 0) doubt = failure(reply.error());
+  }
+  if (doubt) co_return *doubt;
+  if (!by_path || users.empty() || asked.contains(users.front()))
+    co_return co_await read_host(request_);
+  const Claim claim{.kind = Claim::Kind::host, .host = users.front()};
+  const auto grant = co_await acquire(claim);
+  if (!grant.ok()) co_return failure(grant.error());
+  const auto reply = co_await find_volume_on(claim.host);
+  co_return reply.ok() ? reply.value() : failure(reply.error());
+}
+
+Call::Attempt Call::find_volume_on(HostId host) {
+  co_await refresh_volumes(host);
+  auto reply = co_await ask_by_name(host, request_, kHostAnswers);
+  if (reply.ok()) note_volume(host, reply.value());
+  co_return reply;
+}
+
+void Call::note_volume(const HostId& host, const Message& reply) {
+  const auto [name, path] = volume_in(reply);
+  if (!reply.ok() || !path.starts_with('/') || reply.body.size() > PATH_MAX) return;
+  if (shared_.volumes.size() >= kMaxVolumes) shared_.volumes.clear();
+  shared_.volumes[name] = shared_.volumes[path] = {host, path};
+}
+
+// A build or a deletion would format the disks of all hosts, and the client has seen only one.
+reactor::Task<bool> Call::is_on_local_devices(HostId host) {
+  Decoder in{request_.body};
+  std::string definition = in.text();
+  if (procedure_.route == Route::shared_change) {
+    const Message call = Encoder{}.text(definition).uuid(in.uuid()).number(0).call(proc::pool_xml);
+    const auto reply = co_await ask_by_name(host, call, kHostAnswers);
+    if (!reply.ok()) co_return true;
+    definition = Decoder{reply.value().body}.text();
+  }
+  co_return !xml::texts_at(definition, "pool/@type[.='fs' or .='disk' or .='logical' or .='zfs']")
+      .empty();
 }
 
 Call::Reply Call::change_volume() {
@@ -105,11 +196,7 @@ Call::Reply Call::change_volume() {
   if (request_.procedure == proc::download) co_return reply;
   if (shared_.refreshed_at[host] == shared_.volume_changes++) ++shared_.refreshed_at[host];
   shared_.last_answers.clear();
-  if (shared_.made.size() >= kMaxRemembered) shared_.made.clear();
-  const auto volume = volume_in(reply);
-  if (reply.ok() && procedure_.object == Object::pool && volume.second.starts_with('/') &&
-      reply.body.size() < PATH_MAX)
-    shared_.made[volume.first] = shared_.made[volume.second] = {host, volume.second};
+  if (procedure_.object == Object::pool) note_volume(host, reply);
   co_return reply;
 }
 
@@ -122,6 +209,12 @@ Call::Reply Call::change_all_hosts() {
   std::vector<HostId> others = grant.value().hosts;
   const HostId first = peer_.any_host().value_or(others.front());
   std::erase(others, first);
+  bool is_local = false;
+  if (procedure_.object == Object::pool) is_local = co_await is_on_local_devices(first);
+  if (is_local)
+    co_return failure(
+        VIR_ERR_OPERATION_UNSUPPORTED,
+        "this storage pool may be on the disks of a single host; use virsh on that host");
   Message reply = co_await forward(first);
   shared_.last_answers.clear();
   if (!reply.ok()) co_return reply;
@@ -129,7 +222,7 @@ Call::Reply Call::change_all_hosts() {
     set_uuid(request_, uuid_in(reply, procedure_.object));
   std::string failures;
   for (const HostId& host : others) {
-    const auto there = co_await ask_by_name(host, kHostAnswers);
+    const auto there = co_await ask_by_name(host, request_, kHostAnswers);
     const Fault fault = fault_in(there.ok() ? there.value() : failure(there.error()));
     if (!needs_no_change(request_, fault))
       failures += "; not on " + host.text + ": " + actors::in_quotes(fault.text);
@@ -142,9 +235,8 @@ Call::Reply Call::change_all_hosts() {
 
 // libvirt finds a storage pool or a network by its UUID. Where people have defined it on each host,
 // only its name is the same. A definition without a UUID is meant to be new.
-Call::Attempt Call::ask_by_name(HostId host, std::optional<reactor::Duration> limit) {
-  Message call = request_;
-  Decoder in{request_.body};
+Call::Attempt Call::ask_by_name(HostId host, Message call, std::optional<reactor::Duration> limit) {
+  Decoder in{call.body};
   const bool defines = procedure_.route == Route::shared_define;
   if (lookup_of(procedure_.object) && (!defines || call.body.find("<uuid>") != std::string::npos)) {
     const std::string name = defines ? xml::name_in(in.text()) : in.text();

@@ -22,7 +22,8 @@ struct Shared {
     HostId host;
     std::string path;
   };
-  std::map<std::string, Volume> made{};  ///< by clients, lately; by path, and by POOL/NAME
+  std::map<std::string, Volume>
+      volumes{};  ///< where a client last found or made it; by path, and by POOL/NAME
   /// The last answers about hosts, networks and storage, by call. They serve while all hosts sleep.
   std::map<std::string, Message> last_answers{};
 };

@@ -39,13 +39,15 @@ std::map<std::uint32_t, Procedure> make_table() {
   add({host_read}, 111, 112, 113, 114, 115, 116, 117, 126, 127, 128, 129, 130, 137, 138, 156, 284,
       285, 297, 433, 435, 436);
   // Lists and lookups of shared objects.
-  add({host_read}, 36, 38, 46, 47, 50, 52, 71, 72, 73, 74, 75, 84, 85, 139, 140, 141, 143, 145, 147,
-      175, 176, 178, 179, 281, 283, 286, 287, 391, 397, 398, 401, 403);
+  add({host_read}, 36, 38, 46, 50, 52, 71, 72, 73, 74, 75, 84, 139, 140, 141, 143, 145, 147, 175,
+      176, 178, 179, 281, 283, 286, 287, 391, 397, 398, 401, 403);
   add({host_read, network}, 43, 44, 45, 152, 153, 341, 404, 405, 407, 409, 445);
   add({host_read, filter}, 177);
   add({host_read, pool}, 83, 87, 88, 89, 154, 155);
-  add({volume_read}, 96, 97);
-  add({volume_read, pool}, 91, 92, 95, 282);
+  add({uuid_lookup}, 47, 85);
+  add({volume_lookup}, 96, 97);
+  add({volume_lookup, pool}, 95);
+  add({volume_read, pool}, 91, 92, 282);
   add({volume_read, volume}, 86, 98, 99, 100, 378);
   add({volume_change, pool}, 93, 125);
   add({volume_change, volume}, 94, 165, 208, 209, 259, 260);

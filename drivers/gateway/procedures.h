@@ -24,12 +24,14 @@ enum : std::uint32_t {
   count_inactive = 25,
   list_active = 37,
   network_lookup = 46,
+  network_by_uuid = 47,
   count_active = 51,
   supports_feature = 60,
   auth_list = 66,
   pool_delete = 81,
   pool_refresh = 83,
   pool_lookup = 84,
+  pool_xml = 88,
   get_uri = 110,
   get_security_label = 121,
   secret_value = 145,
@@ -76,7 +78,9 @@ enum class Route {
   define,         ///< brings XML, perhaps of a new VM
   graphics,       ///< asks for a socket to the VM's screen
   host_read,      ///< to any awake host
+  uuid_lookup,    ///< the same, but the UUID may be that of another host
   volume_read,    ///< the same, and the host must know all volumes
+  volume_lookup,  ///< the same, but a local volume is sought on other hosts, too
   volume_change,  ///< the same, and the host stays awake
   shared_define,  ///< of a storage pool, network, filter or secret: to all hosts
   shared_change,

@@ -182,16 +182,12 @@ reactor::Result<actors::ports::Claim> Call::claim_for_definition() {
   request_.body = Encoder{}.text(definition).raw(in.rest()).take();
   Claim out{request_.procedure == proc::create_xml ? Claim::Kind::start : Claim::Kind::vm,
             {},
-            facts->requirements,
-            peer_.any_host().value_or(HostId{})};
+            facts->requirements};
   for (const actors::ports::Resource& file : xml::read_resources(definition)) {
-    const auto made = shared_.made.find(file.id);
-    if (made != shared_.made.end()) {
-      out.host = made->second.host;
-      out.files.push_back(made->second.path);
-    } else if (file.id.starts_with("/var/lib/libvirt/boot/")) {
-      out.files.push_back(file.id);
-    }
+    if (const auto seen = shared_.volumes.find(file.id); seen != shared_.volumes.end())
+      out.files[seen->second.path] = seen->second.host;
+    else if (file.id.starts_with("/var/lib/libvirt/boot/virtinst-"))
+      out.files[file.id] = {};
   }
   return out;
 }

@@ -56,6 +56,9 @@ bool good(const HostFacts& facts) {
   constexpr std::int64_t kMaxPort = 65'535;
   return facts.version >= 1 && is_text(facts.qemu_user) &&
          std::ranges::all_of(facts.duties, is_text) &&
+         std::ranges::all_of(
+             facts.objects,
+             [](const auto& one) { return is_text(one.first) && is_text(one.second); }) &&
          std::ranges::all_of(facts.services, is_text) && facts.first_port >= 1 &&
          facts.last_port >= facts.first_port && facts.last_port <= kMaxPort;
 }

@@ -23,6 +23,8 @@ struct FakeBroker final : actors::ports::Broker {
     if (host.text == "h1" && !uri.empty()) return uri;
     return reactor::Error{reactor::Errc::unreachable, host.text + " is asleep"};
   }
+  bool is_shared(const std::string&) const override { return false; }
+  std::optional<std::string> object_name(const std::string&) const override { return {}; }
   Ticket claim(actors::ports::Claim) override { return ++claims; }
   std::optional<reactor::Result<actors::ports::Grant>> poll(Ticket) override {
     return actors::ports::Grant{all[0].id, hosts()};

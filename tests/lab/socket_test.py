@@ -119,6 +119,29 @@ class Socket(ToolsTest):
         self.wait(actor="vm", name="a", text="its console is open")
         console.abort()
 
+    def test_what_terraform_has_made_on_one_host_is_still_found(self):
+        self.begin()
+        self.nemuri("inhibit", "h3")
+        path = "/var/lib/libvirt/local/init.iso"
+        for host in ("h1", "h3"):
+            self.virsh(host, f"pool-define-as local dir --target {os.path.dirname(path)}; pool-autostart local; pool-start --build local")
+        self.virsh("h3", f"vol-create-as local init.iso 1M; define {self.file('a.xml', tiny_vm('a', disk(path, 'raw')))}")
+        uuid = self.virsh("h3", "pool-uuid", "shared")
+        until(lambda: "updated" in self.typed("virsh", "desc", "a", "--config", "kept", check=False), 30, "nemuri has read the VM")
+        self.nemuri("inhibit", "--end", "h3")
+        self.is_off("h3")
+        pool, wakes = self.connect(), self.lab.wakes_of("h3")
+        self.assertTrue(pool.storagePoolLookupByUUIDString(uuid).isActive())
+        self.assertRaises(libvirt.libvirtError, pool.storageVolLookupByKey, path + ".old")
+        self.assertEqual(self.lab.wakes_of("h3"), wakes)
+        self.assertEqual(pool.storageVolLookupByKey(path).name(), "init.iso")
+        self.nemuri("inhibit", "h3")
+        self.on("h1", f"touch {path}; virsh pool-refresh local")
+        self.pool("undefine a --remove-all-storage")
+        self.on("h3", f"test ! -e {path}")
+        self.on("h1", f"rm {path}")
+        self.assertIn("single host", self.pool("pool-define-as vg logical", check=False))
+
     def test_with_all_tools_while_vms_move_and_hosts_power_off(self):
         self.begin()
         self.on("h1", f"cd {SHARED}; head -c 8M /dev/urandom >db.want; qemu-img convert -O qcow2 db.want db.qcow2")

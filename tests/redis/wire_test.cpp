@@ -465,7 +465,7 @@ TEST_CASE(
   }
   Fields newer = encode_info(info_of(0));
   set("facts", R"({"v":2,"userfaultfd":"root","qemu_user":"q","first_port":1,"last_port":2,)"
-               R"("clock":"unknown","duties":[],"services":[],"moon":"full"})")(newer);
+               R"("clock":"unknown","duties":[],"services":[],"objects":{},"moon":"full"})")(newer);
   CHECK(decode_info(as_value(newer)).value().facts->qemu_user == "q");
   Fields more{{"command", "identify"}, {"boot", "b"}, {"epoch", "1"}, {"ttl_ms", "5"}};
   more.emplace_back("moon", "full");

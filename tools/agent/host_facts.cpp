@@ -24,6 +24,8 @@
 #include <string_view>
 
 #include "actors/base/text.h"
+#include "drivers/xml/edits.h"
+#include "drivers/xml/node_text.h"
 #include "tools/agent/files.h"
 
 namespace tools::agent {
@@ -45,6 +47,17 @@ bool serves_others(const std::filesystem::path& process) {
   const std::string title = read_file(process / "cmdline").value_or("");
   const auto has = [&](const char* part) { return title.find(part) != std::string::npos; };
   return has(":") && !has(" 127.") && !has(" ::1:") && !has("unixsocket");
+}
+
+// libvirt's own list would wait for a storage pool on a hung mount, so we read its files.
+void add_objects(const std::filesystem::path& folder, std::map<std::string, std::string>& out) {
+  constexpr std::size_t kMax = 128;
+  for (const std::string& file : names_in(folder)) {
+    if (!file.ends_with(".xml") || out.size() >= kMax) continue;
+    const std::string xml = read_file(folder / file).value_or("");
+    for (const std::string& uuid : drivers::xml::texts_at(xml, "*/uuid/text()"))
+      out[actors::clean(uuid)] = actors::clean(drivers::xml::name_in(xml));
+  }
 }
 
 void add_services(const std::string& proc, std::set<std::string>& found) {
@@ -150,7 +163,7 @@ std::vector<std::string> other_duties(const AgentSettings& settings) {
   for (const char* root : {"/fs/cgroup", "/fs/cgroup/systemd"})  // cgroup v2 and v1
     for (const char* unit : {"nemuri.service", "system-nemuri.slice"})
       if (read_file(settings.sys + root + "/system.slice/" + unit + "/cgroup.procs"))
-        found.emplace("nemuri controller");
+        found.emplace(actors::ports::kControllerDuty);
   return {found.begin(), found.end()};
 }
 
@@ -204,6 +217,8 @@ HostFacts read_host_facts(const AgentSettings& settings) {
   facts.clock = clock_state();
   facts.duties = other_duties(settings);
   if (const auto conf = read_file(settings.qemu_conf)) read_qemu_conf(*conf, facts);
+  for (const char* folder : {"storage", "qemu/networks"})
+    add_objects(std::filesystem::path{settings.qemu_conf}.replace_filename(folder), facts.objects);
   facts.manager_postcopy = nova_permits_postcopy(settings.nova_folder);
   return facts;
 }
