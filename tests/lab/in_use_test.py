@@ -39,12 +39,12 @@ class InUse(ToolsTest):
         self.assertIn(why, self.nemuri("explain", "--json", name))
         self.assertEqual(self.vm(name)["host"], host)
 
-    def follow_advice(self, name, command, **places):
+    def follow_advice(self, name, command, host="h1", **places):
         """Types the command of the doctor that begins so."""
         said = self.nemuri("doctor", "--config", self.controller.config, name, check=False)
         self.assertIn(f"`virsh {command}", said)
         line = re.search(f"`virsh ({command}[^`]*)`", said)[1]
-        self.virsh("h1", *({"VM": name, **places}.get(word, word) for word in line.split()))
+        self.virsh(host, *({"VM": name, **places}.get(word, word) for word in line.split()))
 
     def test_the_nightly_script_ends_before_its_vm_moves(self):
         self.begin(**DEFAULT_TIMES)
@@ -111,6 +111,21 @@ class InUse(ToolsTest):
         self.follow_advice("b", "blockpull", DISK="vda")
         self.move("ci1", "h2")
         self.move("b", "h2")
+
+    def test_the_advice_about_saved_memory_and_cpus(self):
+        self.begin(awake=("h1", "h2"))
+        self.virsh("h2", f"define {self.file('a', tiny_vm('a'))}; start a; managedsave a")
+        files = {"VM.xml": self.file("a", self.virsh("h2", "dumpxml", "a")),
+                 "ALL-DOMCAPABILITIES.xml": self.file("all", "".join(self.virsh(host, "domcapabilities") for host in self.lab.names))}
+        self.virsh("h1", "create", files["VM.xml"])
+        self.follow_advice("a", "managedsave-remove", "h2")
+        # All hosts of a lab have one CPU, so the doctor never prints these.
+        source = (INPUTS.parents[2] / "actors/migration/preflight.cpp").read_text()
+        lines = re.findall("`virsh (hypervisor-cpu[^`]*)`", re.sub(r'"\s+"', "", source))
+        self.assertEqual(len(lines), 2)
+        for line in lines:
+            said = self.virsh("h2", *(files.get(word, word) for word in line.split()), check=False)
+            self.assertRegex(said, "<cpu |CPU described in")
 
     def test_the_hook_refuses_a_second_copy_and_fails_open(self):
         self.begin(awake=("h1", "h2"))

@@ -238,6 +238,14 @@ class PoolTest(unittest.TestCase):
         """What a person types on the management node."""
         return run("virsh", "-q", "-c", self.lab("uri", host), *words, check=check, limit=limit).stdout.strip()
 
+    def second_copy(self, host, *words):
+        """Types this start while libvirt's hook is off."""
+        self.lab("in", host, "chmod", "-x", "/etc/libvirt/hooks/qemu.d/nemuri")
+        try:
+            self.virsh(host, *words)
+        finally:
+            self.lab("in", host, "chmod", "+x", "/etc/libvirt/hooks/qemu.d/nemuri")
+
     def is_copied(self):
         return "Data processed" in self.virsh("h1", "domjobinfo", "vm0", check=False)
 

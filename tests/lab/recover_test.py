@@ -122,7 +122,7 @@ class Recover(PoolTest):
     def test_a_second_copy_is_destroyed(self):
         here, other = self.begin_at_rest()
         self.virsh(other, "define", self.file_of_vm0())
-        self.virsh(other, "start", "vm0")
+        self.second_copy(other, "start", "vm0")
         self.wait(actor="vm", name="vm0", text="type `nemuri recover vm0`")
         self.recover("vm0", "--yes", code=1, says="--keep HOST")
         plan = json.loads(self.recover("vm0", "--keep", here, "--json"))
@@ -130,7 +130,7 @@ class Recover(PoolTest):
 
         def start_it_again():
             self.virsh(other, "destroy", "vm0")
-            self.virsh(other, "start", "vm0")
+            self.second_copy(other, "start", "vm0")
 
         said, code = self.recover_at_terminal(f"vm0 --keep {here}", start_it_again)
         self.assertEqual((code, "something has changed" in said), (1, True), said)
@@ -142,7 +142,7 @@ class Recover(PoolTest):
         self.wait(actor="vm", name="vm0", to="running", after=mark)
 
         self.virsh(here, "autostart", "vm0")
-        self.virsh(other, "create", self.file_of_vm0())
+        self.second_copy(other, "create", self.file_of_vm0())
         self.recover("vm0", "--keep", other, "--yes", says="done: give it a permanent definition")
         self.assertEqual(self.states("vm0"), {other: "running"})
         self.assertEqual(self.virsh(other, "list", "--autostart", "--name").split(), ["vm0"])

@@ -39,6 +39,8 @@ class Snapshots(PoolTest):
         self.virsh("h2", "snapshot-revert", "vm0", "right")
         self.assertEqual(self.written_blocks("h2", "vm0.qcow2"), [0])
         self.virsh("h2", "snapshot-create-as", "vm0", "external", "--disk-only")
+        self.wait(actor="vm", name="vm0", text="new overlay")
+        self.controller.command("inhibit", "--end", "vm0")
         self.virsh("h2", "checkpoint-create-as", "vm0", "tuesday")
         self.expected = self.metadata("h2")
         self.target_refuses_the_snapshots()
@@ -83,6 +85,8 @@ class Snapshots(PoolTest):
 
     def local_memory_file_keeps_the_vm(self):
         self.virsh("h2", "snapshot-create-as", "vm0", "local", "--memspec", "file=/var/lib/libvirt/vm0.mem")
+        self.wait(actor="vm", name="vm0", text="vm0.local")
+        self.controller.command("inhibit", "--end", "vm0")
         command = [NEMURI, "migrate", "--socket", self.controller.socket, "vm0", "h1"]
         until(lambda: "vm0.mem" in run(*command, check=False).stdout, 60, "nemuri names the file")
         self.report(self.wait(text="vm0.mem")["text"])

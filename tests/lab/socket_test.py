@@ -142,6 +142,15 @@ class Socket(ToolsTest):
         self.on("h1", f"rm {path}")
         self.assertIn("single host", self.pool("pool-define-as vg logical", check=False))
 
+    def test_vms_that_are_defined_at_once_all_get_room(self):
+        self.begin(hold={"manual": "10m"})
+        pool = self.connect()
+        half = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE") >> 21  # MiB of a host
+        with concurrent.futures.ThreadPoolExecutor() as threads:
+            vms = list(threads.map(lambda name: pool.defineXML(tiny_vm(name).replace(">64<", f">{half}<")), "abc"))
+            list(threads.map(libvirt.virDomain.create, vms))
+        self.assertEqual(sorted(host for name in "abc" for host in self.states(name)), self.lab.names)
+
     def test_with_all_tools_while_vms_move_and_hosts_power_off(self):
         self.begin()
         self.on("h1", f"cd {SHARED}; head -c 8M /dev/urandom >db.want; qemu-img convert -O qcow2 db.want db.qcow2")
@@ -199,7 +208,8 @@ class Socket(ToolsTest):
         os.remove(f"{self.lab.scratch}/replay.state")
 
     def install(self):
-        self.typed(*VIRT_INSTALL, "--name", "ci1", "--import", "--disk", "pool=shared,size=0.1,cache=none", "--cloud-init", "disable=on")
+        self.typed("unshare", "-m", "sh", "-c", 'mount -t tmpfs none /var/lib/libvirt; exec "$0" "$@"',  # so it uploads its ISO
+                   *VIRT_INSTALL, "--name", "ci1", "--import", "--disk", "pool=shared,size=0.1,cache=none", "--cloud-init", "disable=on")
         self.pool("destroy ci1")
         self.pool("undefine ci1 --storage hda")
 

@@ -265,6 +265,8 @@ check "the timer's service renews it" on srv2 'systemctl is-enabled nemuri-renew
 for host in "${MACHINES[@]}"; do check "the controller shows $host" soon shows "^$host .* awake "; done
 check "srv1's agent has found the controller" soon on srv1 'nemuri status --power | grep "^srv1 .*nemuri controller"'
 check "the controller shows the VM" soon shows '^vm1 +srv2 '
+check "the pool's socket reaches it" on srv1 'virsh -c "$(nemuri uri)" vcpuinfo vm1'
+check "the hook refuses a second copy" refuses srv1 'virsh -c "$(nemuri uri)" dumpxml vm1 >/root/again.xml; virsh create /root/again.xml' 'already runs on srv2'
 check "quick start: doctor and energy" soon type_block 3
 stand_in_for_sleep
 watch_migrations

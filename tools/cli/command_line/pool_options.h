@@ -35,7 +35,7 @@ void on_pool(CLI::App& command, int& exit_code, Needs needs,
 /// The same for a command whose options have a member `socket`, `config` or `state_dir`.
 template <class T>
 void on_pool(CLI::App& command, int& exit_code, Needs needs, const std::shared_ptr<T>& options,
-             int (*action)(const T&)) {
+             std::invocable<const T&> auto action) {
   on_pool(command, exit_code, needs, [options, action](const PoolAddress& pool) {
     if constexpr (requires { options->socket; }) options->socket = pool.socket;
     if constexpr (requires { options->config; }) options->config = pool.config;
