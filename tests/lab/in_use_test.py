@@ -85,9 +85,9 @@ class InUse(ToolsTest):
         self.begin(awake=("h1", "h2"))
         self.on("h1", MAKE_GUEST)
         channel = "<channel type='unix'><target type='virtio' name='org.qemu.guest_agent.0'/></channel>"
-        boot = f"<kernel>{SHARED}/kernel</kernel><initrd>{SHARED}/initrd</initrd><cmdline>no_timer_check</cmdline></os><features><acpi/></features>"
+        boot = f"<kernel>{SHARED}/kernel</kernel><initrd>{SHARED}/initrd</initrd><cmdline>no_timer_check</cmdline></os>"
         self.pool("create " + self.file("a", tiny_vm("a", channel + disk(SHARED + "/a.raw", "raw")).replace("</os>", boot).replace(">64<", ">192<")))
-        until(lambda: "Froze 1" in self.virsh("h1", "domfsfreeze", "a", check=False), 90, "the guest freezes")
+        until(lambda: "Froze 1" in self.on("h1", "virsh domfsfreeze a", check=False), 90, "the guest freezes")
         self.stays("a", "frozen")
         self.virsh("h1", "domfsthaw", "a")
         self.move("a", "h2")

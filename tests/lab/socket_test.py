@@ -4,6 +4,7 @@ import concurrent.futures
 import itertools
 import os
 import pathlib
+import re
 import signal
 import socket
 import subprocess
@@ -56,7 +57,8 @@ class Socket(ToolsTest):
         vm.destroy()
         self.assertEqual(pool.listDefinedDomains(), ["a"])
         self.is_off("h3")
-        self.assertEqual(events[len(before):], [libvirt.VIR_DOMAIN_EVENT_STOPPED])
+        ends = [libvirt.VIR_DOMAIN_EVENT_SHUTDOWN, libvirt.VIR_DOMAIN_EVENT_STOPPED]  # QEMU may end before it has sent the first
+        self.assertIn(events[len(before):], (ends, ends[1:]))
         wakes = self.lab.wakes_of("h3")
         for line, text in (("list --all --title", "shut off +my VM"), ("dominfo a", "65536 KiB"), ("dumpxml a", "<name>a<"),
                            ("domstats a", "state.state=5"), ("snapshot-list a", "^$"), ("pool-info shared", "running")):
@@ -174,7 +176,8 @@ class Socket(ToolsTest):
                 [self.stir], [self.use_virsh], [self.use_terraform, self.use_ansible, self.install, self.back_up])]
             rounds = [job.result() for job in jobs]
         self.assertIsNone(manager.poll())
-        self.assertNotRegex(log.read_text(), "Traceback|nemuri: ")
+        # It also asks for the VMs that the test has just deleted.
+        self.assertEqual(re.findall('Traceback|nemuri: (?!Domain not found.*"(?:tf1|ci1)").*', log.read_text()), [])
         self.assertEqual(sorted(self.pool("list --all --name").split()), ["an1", "db"])
         self.assertEqual(self.tail.find(text="can destroy"), [])
         moves, sleeps = len(self.tail.find(actor="migration", to="complete")), len(self.tail.find(actor="host", to="asleep"))
