@@ -82,7 +82,7 @@ class InUse(ToolsTest):
         self.is_off("h2")
 
     def test_a_frozen_guest_stays_until_it_thaws(self):
-        self.begin(awake=("h1", "h2"))
+        self.begin(awake=("h1", "h2"), **DEFAULT_TIMES)  # or its boot would move it
         self.on("h1", MAKE_GUEST)
         channel = "<channel type='unix'><target type='virtio' name='org.qemu.guest_agent.0'/></channel>"
         boot = f"<kernel>{SHARED}/kernel</kernel><initrd>{SHARED}/initrd</initrd><cmdline>no_timer_check</cmdline></os>"

@@ -28,7 +28,7 @@ class ToolsTest(PoolTest):
         """Each host has the storage pool `shared`, with a UUID of its own."""
         self.on("h1", f"rm -rf {SHARED}/*")
         for host in self.lab.names:
-            self.on(host, f"mkdir -p /var/lib/libvirt/boot /run/lock; virsh 'pool-define-as shared dir --target {SHARED}; pool-autostart shared; pool-start shared; pool-refresh shared'")
+            self.on(host, f"mkdir -p /var/lib/libvirt/boot; virsh 'pool-define-as shared dir --target {SHARED}; pool-autostart shared; pool-start shared; pool-refresh shared'")
         hosts = [{**host, "power_command": [LAB_TOOL, "power", host["name"]]} for host in self.lab.equal_hosts(awake=1)]
         self.settings = merged({"hosts": hosts, "power": {"never_sleep": list(awake)}}, settings)
         self.run_awake(self.settings, awake=list(awake))

@@ -23,7 +23,7 @@ bind_cgroup() {
 
 bind_folders() {
   mount --bind "$HOME_DIR/run" /run
-  mkdir -p /run/nemuri/cgroup /run/nemuri/power /run/libvirt /run/bin
+  mkdir -p /run/nemuri/cgroup /run/nemuri/power /run/libvirt /run/bin /run/lock
   bind_cgroup
   mount --bind "$HOME_DIR/power" /run/nemuri/power
   mount --bind "$HOME_DIR/var" /var/lib/libvirt
