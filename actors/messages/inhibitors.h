@@ -86,7 +86,7 @@ class Inhibitors {
   void erase(const InhibitorId& id);
   /// Lets the grace of a VM or of a host last until this time at least.
   void give_grace(InhibitorId id, std::string why, reactor::Instant now, reactor::Instant until);
-  /// Those that were put or erased since the last call.
+  /// The inhibitors that were put or erased since the last call.
   std::set<InhibitorId> take_changed() { return std::exchange(changed_, {}); }
 
   static void fields(auto& archive, auto& self) { archive("inhibitors", self.all_); }
