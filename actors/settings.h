@@ -133,7 +133,8 @@ struct PowerSettings {
   std::optional<std::int64_t> max_cycles;  ///< sleeps of a host in 24 h; 0: no limit; none: auto
   static void fields(auto& archive, auto& self) {
     archive("idle_before_sleep_ms", self.idle_before_sleep);
-    archive("silent_after_ms", self.unreachable_after)("suspend_timeout_ms", self.suspend_timeout);
+    archive("unreachable_after_ms", self.unreachable_after)("suspend_timeout_ms",
+                                                            self.suspend_timeout);
     archive("wake_method_timeout_ms", self.wake_method_timeout);
     archive("wake_timeout_ms", self.wake_timeout)("min_backoff_ms", self.min_backoff);
     archive("max_backoff_ms", self.max_backoff)("min_awake_ms", self.min_awake);

@@ -130,7 +130,7 @@ class PowerMachine {
   static void fields(auto& archive, auto& self) {
     archive("state", self.state_)("since", self.since_)("until", self.until_);
     archive("sampled", self.sampled_)("disconnected_at", self.disconnected_at_);
-    archive("linked", self.connected_)("empty_since", self.empty_since_)("vms", self.vms_);
+    archive("connected", self.connected_)("empty_since", self.empty_since_)("vms", self.vms_);
     archive("may_suspend", self.may_suspend_)("failures", self.failures_)("waking", self.waking_);
     archive("suspend_notice_at", self.suspend_notice_at_)("asked_power", self.asked_power_);
     archive("not_before", self.not_before_)("down", self.down_)("unknown", self.unknown_);

@@ -57,7 +57,7 @@ struct SavedMigration {
     archive("vm", self.vm)("name", self.name)("vcpus", self.vcpus);
     archive("max_memory_kib", self.max_memory)("source", self.source)("target", self.target);
     archive("stage", self.stage)("target_boot", self.target_boot);
-    archive("source_run", self.source_domain_id)("ran_on", self.ran_on);
+    archive("source_domain_id", self.source_domain_id)("ran_on", self.ran_on);
   }
 };
 
