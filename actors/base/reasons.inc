@@ -73,7 +73,7 @@ ROW(presumed_off,
     "counts as off, but its power state cannot be read; check its BMC with `nemuri wake`"),
 ROW(suspend_refused, "could not go to sleep ({0n failure}), its agent says: {words}"),
 ROW(suspend_in_use, "stays awake because it is in use, its agent says: {words}"),
-ROW(suspend_not_now, "stays awake because its agent cannot tell whether it is in use: {words}"),
+ROW(suspend_not_now, "stays awake for the moment, its agent says: {words}"),
 ROW(suspend_timed_out, "did not fall asleep in time ({0n failure})"),
 ROW(shutdown_timed_out,
     "its shutdown hangs ({0n failure}); it has no VMs, and nemuri never cuts power; look at its "
