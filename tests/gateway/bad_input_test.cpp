@@ -88,6 +88,23 @@ TEST_CASE_FIXTURE(Socket, "gateway: bytes that are no RPC end only their connect
   CHECK(lists());
 }
 
+TEST_CASE_FIXTURE(Socket, "gateway: deep XML does not overflow the stack") {
+  constexpr std::uint32_t kDefine = 11;
+  broker.uri.clear();
+  for (const auto& [depth, said] : {std::pair{37'000, "asleep"}, {500'000, "256 KiB"}}) {
+    std::string xml = "<domain><name>deep</name><metadata>";
+    for (const char* tag : {"<a>", "</a>"})
+      for (int level = 0; level < depth; ++level)
+        xml += tag;
+    const std::string bytes = Encoder{}.text(xml + "</metadata></domain>").call(kDefine).bytes();
+    for (std::size_t at = 0; at < bytes.size(); at += 16'384) {
+      REQUIRE(client.write(bytes.substr(at, 16'384)));
+      run();
+    }
+    CHECK(fault_in(client.read().value()).text.find(said) != std::string::npos);
+  }
+}
+
 TEST_CASE_FIXTURE(Socket, "gateway: a client that never reads cannot send for ever") {
   broker.all[0].name.assign(10'000, 'a');
   const End other = connect();

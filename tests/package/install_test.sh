@@ -267,6 +267,7 @@ check "srv1's agent has found the controller" soon on srv1 'nemuri status --powe
 check "the controller shows the VM" soon shows '^vm1 +srv2 '
 check "the pool's socket reaches it" on srv1 'virsh -c "$(nemuri uri)" vcpuinfo vm1'
 check "the hook refuses a second copy" refuses srv1 'virsh -c "$(nemuri uri)" dumpxml vm1 >/root/again.xml; virsh create /root/again.xml' 'already runs on srv2'
+check "no other user can hold the hook's lock" on srv1 '[ "$(stat -c %a /run/nemuri-hook.lock)" = 600 ]'
 check "quick start: doctor and energy" soon type_block 3
 stand_in_for_sleep
 watch_migrations
