@@ -108,6 +108,10 @@ class Usage(unittest.TestCase):
                       ["maintenance", "h1", "--for", "1h", "--until", "18:00"], ["maintenance", "h1", "--end", "--for", "1h"]):
             self.assertEqual(nemuri(*words).returncode, 2, words)
 
+    def test_the_hook_reads_a_file_disk_and_allows_the_start_without_a_controller(self):
+        xml = f"<domain><name>a</name><devices><disk type='file'><source file='{__file__}'/></disk></devices></domain>"
+        subprocess.run([NEMURI, "agent", "--host", "h1", "--redis", "127.0.0.1:1", "--check-start"], input=xml, text=True, timeout=60, check=True)
+
     def test_a_fault_in_the_file_of_an_agent_names_the_file(self):
         with tempfile.NamedTemporaryFile("w", suffix=".ini") as file:
             for text, fault in (("redis=unix:/nonexistent\n", "--host"), ("host=h1\nredsi=x\n", "redsi")):

@@ -136,7 +136,9 @@ class InUse(ToolsTest):
             self.move(vm, "h2")
         self.assertIn("already runs on h2", self.play(h1, check=False))
         self.assertIn("already runs on h2", self.terraform("apply", h1, check=False))
-        for vm in ("an1", "tf1"):
+        self.virsh("h1", "define", self.file("f", tiny_vm("f", disk(self.start_on("h2", "f")))))
+        self.is_free("f")
+        for vm in ("an1", "tf1", "f"):
             self.assertIn(f"{vm} on h2 already writes to its disk", self.virsh("h1", f"domrename {vm} {vm}b; start {vm}b", check=False))
         self.virsh("h2", "destroy", "tf1")
         self.virsh("h1", "start", "tf1b")

@@ -28,6 +28,7 @@ std::vector<std::string> disks_to_start(Prober& prober, const std::string& xml) 
   std::erase_if(images, [](const Resource& image) { return !image.writable || image.id.empty(); });
   const bool has_volume =
       std::ranges::count(images, actors::ports::ResourceKind::volume, &Resource::kind) > 0;
+  virInitialize();
   virSetErrorFunc(nullptr, [](void*, virErrorPtr) {});
   virConnectPtr libvirt = has_volume ? virConnectOpen(prober.settings().libvirt.c_str()) : nullptr;
   std::vector<ResourceStatus> probed;
