@@ -213,6 +213,8 @@ std::vector<std::string> warnings_of(const Pool& pool) {
   std::vector<std::string> out = unused_excludes(pool);
   for (std::string& one : out)
     one = to_text({.code = ReasonCode::exclude_without_vm, .detail = one});
+  for (const std::string& names : unused_rules(pool))
+    out.push_back(to_text({.code = ReasonCode::rule_without_vm, .detail = names}));
   for (const Host* host : pool.in_order()) {
     const auto& info = host->actor.info();
     if (host->actor.may_sleep() && host->actor.record().sleeps() == 0 && info && info->facts &&
