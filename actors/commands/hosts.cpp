@@ -4,6 +4,7 @@
 #include "actors/base/text.h"
 #include "actors/commands/commands.h"
 #include "actors/pool/blockers.h"
+#include "actors/pool/vm_lookup.h"
 #include "actors/views/status.h"
 
 namespace actors::commands {
@@ -60,6 +61,9 @@ void say_empty(const Pool& pool, const std::vector<HostId>& hosts, std::vector<s
     out.push_back(why_may_be_on(host)
                       ? id.text + " has not answered, so nemuri cannot see whether VMs run there"
                       : "no VM runs on " + id.text + " any more");
+    if (std::ranges::count(inactive_vms(pool), id, &InactiveVm::host) > 0)
+      out.push_back("its VMs that are shut off stay there; `nemuri recover " + id.text +
+                    "` moves them");
     end += " " + id.text;
   }
   out.push_back(end);

@@ -127,7 +127,8 @@ std::string why_hosts_forbid_start(const Pool& pool, const Host& host, const VmI
   if (pool.is_in_repair(vm)) return to_text({ReasonCode::in_repair});
   if (host.actor.in_maintenance())
     return "its host is in maintenance; `nemuri maintenance --end " + host.name().text +
-           "` ends that";
+           "` ends that, and `nemuri recover " + host.name().text +
+           "` moves its VMs that are shut off";
   if (host.starts.contains(vm) && host.starts.at(vm).phase() == StartPhase::late)
     return "libvirt has not answered the command to start it, and may still start it; nemuri "
            "waits two minutes; if libvirt hangs there, restart it";
