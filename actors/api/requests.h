@@ -171,7 +171,7 @@ struct Inhibit : Command {
   // Scripts must not fail because the controller has just started.
   static constexpr std::optional kIfNotLeading{reactor::Errc::busy};
   std::string subject{};  ///< a host, or the name or UUID of a VM; empty: the pool
-  std::string name{};  ///< of the inhibitor; if it is empty, `end` ends all that no program holds
+  std::string name{};     ///< of the inhibitor; if it is empty, `end` ends those that need no name
   actors::Inhibit what = actors::Inhibit::all;  ///< `all` (the default), `sleep` or `pause`
   std::string why{};                            ///< for people
   std::optional<Duration> time{};               ///< none: until it is ended

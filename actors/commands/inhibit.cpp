@@ -83,17 +83,20 @@ Result<bool> is_ready(const InhibitorId& id, const Context& context, api::Progre
   return true;
 }
 
-// Only its name ends an inhibitor behind which a program is surely at work.
+// An inhibitor needs its name if a program is at work behind it, or if it may be somebody else's.
 Accepted end_inhibitors(const Pool& pool, const InhibitorId& id) {
   Accepted out;
-  for (const Inhibitor& one : id.vm ? pool.inhibitors.of(*id.vm) : pool.inhibitors.of(id.host)) {
+  const Inhibitors::List all = id.vm ? pool.inhibitors.of(*id.vm) : pool.inhibitors.of(id.host);
+  const bool several = std::ranges::count(all, Holder::person, &Inhibitor::holder) > 1;
+  for (const Inhibitor& one : all) {
     if (one.what == Inhibit::nothing) continue;
     const bool at_work = one.is_leased() || (one.holder == Holder::agent && !one.until);
-    const bool ends = id.name.empty() ? !at_work : id.name == one.id.name;
+    const bool needs_name = at_work || (several && one.holder == Holder::person);
+    const bool ends = id.name.empty() ? !needs_name : id.name == one.id.name;
     if (ends) out.inputs.emplace_back(input::InhibitEnded{one.id});
     out.answer.messages.push_back(
         (one.what == Inhibit::pause ? "the pause" : as_name(one.id.name)) +
-        (ends ? " has ended" : " stays: " + one.why));
+        (ends ? " has ended" : " stays, unless you name it with --name: " + one.why));
   }
   if (out.answer.messages.empty())
     out.answer.messages = {id.name == kPauseName ? "the pool was not paused"
@@ -108,7 +111,8 @@ std::string how_long(const Context& context, const Inhibitor& one, const std::st
   if (one.until) return is + "for " + age_text(*one.until - context.now);
   if (is_pause) return is + "until you type `nemuri pool resume`";
   return is + "until you type `nemuri inhibit --end " +
-         (subject.empty() ? "--all" : shell_word(subject)) + "`";
+         (subject.empty() ? "--all" : shell_word(subject)) + " --name " + shell_word(one.id.name) +
+         "`";
 }
 
 bool is_reserved(const std::string& name) {

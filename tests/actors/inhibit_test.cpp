@@ -40,6 +40,7 @@ TEST_CASE("inhibit: a VM stays until the last inhibitor ends, also under the nex
     World world = before_packing();
     type(world, {.subject = subject, .name = "short", .time = 1min});
     type(world, {.subject = subject, .name = "long"});
+    type(world, {.subject = subject, .end = true});  // which one?
     CHECK(status_of(world.now(), world.reconciler()).inhibitors.size() == 2);
     world.run(2min);
     world.check_replays();

@@ -212,7 +212,7 @@ void add_inhibit(CLI::App& app, int& exit_code, const std::vector<std::string>& 
   command.add_option("--why", request.why, "The reason, for `nemuri status`");
   command
       .add_flag("--end", request.end,
-                "End its inhibitors; one whose program is still at work needs --name")
+                "End its inhibitors; if there are several, or a program is at work, add --name")
       ->excludes("--for")
       ->excludes("--until");
   add_no_wait(command, request, "Do not wait for wakes and migrations");
