@@ -66,6 +66,16 @@ Message read_metadata(Decoder in, const std::string& definition) {
                : failure(VIR_ERR_NO_DOMAIN_METADATA, "the VM has no such metadata");
 }
 
+std::optional<Message> read_vcpus(std::uint32_t flags, const std::string& definition) {
+  if ((flags & ~std::uint32_t{VIR_DOMAIN_VCPU_CONFIG | VIR_DOMAIN_VCPU_MAXIMUM}) != 0)
+    return std::nullopt;
+  auto counts = xml::texts_at(definition, "domain/vcpu/@current");
+  if (counts.empty() || (flags & VIR_DOMAIN_VCPU_MAXIMUM) != 0)
+    counts = xml::texts_at(definition, "domain/vcpu/text()");
+  if (counts.empty()) return std::nullopt;
+  return number_reply(static_cast<std::uint64_t>(actors::to_number(counts[0]).value_or(1)));
+}
+
 /// `in` has the arguments after the domain.
 std::optional<Message> read_definition(std::uint32_t procedure, Decoder in,
                                        const KeptDefinition& kept) {
@@ -76,9 +86,7 @@ std::optional<Message> read_definition(std::uint32_t procedure, Decoder in,
                                                            : xml::without_secrets(kept.xml))
           .reply();
     case proc::get_metadata: return read_metadata(in, kept.xml);
-    case proc::get_vcpus:
-      if ((in.number() & ~std::uint32_t{VIR_DOMAIN_AFFECT_CONFIG}) != 0) return std::nullopt;
-      return number_reply(static_cast<std::uint32_t>(kept.summary.vcpus));
+    case proc::get_vcpus: return read_vcpus(in.number(), kept.xml);
     case proc::get_security_label: return Encoder{}.number(1).number(0).number(0).reply();
     case proc::is_updated:
     case proc::get_messages: return zeros(1);

@@ -61,7 +61,7 @@ class Socket(ToolsTest):
         self.assertIn(events[len(before):], (ends, ends[1:]))
         wakes = self.lab.wakes_of("h3")
         for line, text in (("list --all --title", "shut off +my VM"), ("dominfo a", "65536 KiB"), ("dumpxml a", "<name>a<"),
-                           ("domstats a", "state.state=5"), ("snapshot-list a", "^$"), ("pool-info shared", "running")):
+                           ("vcpucount a", "maximum +config +1"), ("domstats a", "state.state=5"), ("snapshot-list a", "^$"), ("pool-info shared", "running")):
             self.assertRegex(self.pool(line), text)
         self.assertIn("not running", self.pool("shutdown a", check=False))
         self.assertEqual(self.lab.wakes_of("h3"), wakes)
