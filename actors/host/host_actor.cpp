@@ -163,6 +163,7 @@ Needed HostActor::needed(const HostContext& context, const Demand& demand) {
 void HostActor::report_idle(const HostContext& context, bool may_act) {
   if (!may_act || !connected()) return reported_idle_.reset();
   auto why = left_awake(context.now, context.settings.power);
+  if (!why && power_.inhibited()) return;  // each libvirt call would repeat the line
   if (!why || may_begin_test(context)) return reported_idle_.reset();
   if (std::exchange(reported_idle_, why->code) != why->code) report(context, *std::move(why));
 }

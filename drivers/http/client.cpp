@@ -209,13 +209,13 @@ Result<Answer> Client::ask(const Request& request) {
 }
 
 CURLcode Client::perform() {
-  constexpr int kMaxWait_ms = 1'000;  // libcurl's own timers can end a wait earlier
+  constexpr int kMaxWaitMs = 1'000;  // libcurl's own timers can end a wait earlier
   const std::stop_callback wake{stop_, [this] { curl_multi_wakeup(multi_.get()); }};
   while (!stop_.stop_requested()) {
     int running = 0, left = 0;
     curl_multi_perform(multi_.get(), &running);
     if (running == 0) return curl_multi_info_read(multi_.get(), &left)->data.result;
-    curl_multi_poll(multi_.get(), nullptr, 0, kMaxWait_ms, nullptr);
+    curl_multi_poll(multi_.get(), nullptr, 0, kMaxWaitMs, nullptr);
   }
   return CURLE_ABORTED_BY_CALLBACK;
 }
