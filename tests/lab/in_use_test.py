@@ -136,8 +136,9 @@ class InUse(ToolsTest):
             self.move(vm, "h2")
         self.assertIn("already runs on h2", self.play(h1, check=False))
         self.assertIn("already runs on h2", self.terraform("apply", h1, check=False))
-        self.virsh("h1", "define", self.file("f", tiny_vm("f", disk(self.start_on("h2", "f")))))
+        image = self.start_on("h2", "f")
         self.is_free("f")
+        self.virsh("h1", "define", self.file("f", tiny_vm("f", disk(image))))
         for vm in ("an1", "tf1", "f"):
             self.assertIn(f"{vm} on h2 already writes to its disk", self.virsh("h1", f"domrename {vm} {vm}b; start {vm}b", check=False))
         self.virsh("h2", "destroy", "tf1")
