@@ -50,7 +50,7 @@ find_package(PkgConfig REQUIRED)
 find_package(Threads REQUIRED)
 
 # One error names all libraries that are missing.
-foreach(package OpenSSL yaml-cpp CLI11 fmt nlohmann_json spdlog doctest Python3)
+foreach(package OpenSSL yaml-cpp CLI11 fmt nlohmann_json spdlog doctest)
   find_package(${package} QUIET)
   if(NOT ${package}_FOUND)
     list(APPEND MISSING ${package})

@@ -71,13 +71,13 @@ add_library(bmc_commands MODULE EXCLUDE_FROM_ALL power/ipmi_sim/more_commands.cp
 target_link_options(bmc_commands PRIVATE -fno-sanitize=all)
 target_compile_options(bmc_commands PRIVATE -fno-sanitize=all)
 add_dependencies(power_tests bmc_commands)
-target_compile_definitions(power_tests PRIVATE NEMURI_PYTHON="${Python3_EXECUTABLE}"
+target_compile_definitions(power_tests PRIVATE NEMURI_PYTHON="/usr/bin/python3"
                            NEMURI_BMC_COMMANDS="$<TARGET_FILE:bmc_commands>")
 # The doubles that they are tried against, checked by clients of others.
 add_executable(wsman_messages power/wsman_messages.cpp)
 target_link_libraries(wsman_messages PRIVATE drivers_power)
 add_dependencies(long_tests wsman_messages)
-add_test(NAME amt_double COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/power/amt_double_test.py -v)
+add_test(NAME amt_double COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/power/amt_double_test.py -v)
 add_test(NAME redfish_double COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/power/redfish_double_test.py -v)
 set_tests_properties(amt_double redfish_double PROPERTIES LABELS power TIMEOUT 300 ENVIRONMENT
                      "WSMAN_MESSAGES=$<TARGET_FILE:wsman_messages>;PYTHONDONTWRITEBYTECODE=1")
@@ -170,7 +170,7 @@ endfunction()
 
 # Real S3: a guest that suspends, and its BMC. Not with sanitizers: the guest has little memory and time.
 if(SANITIZE STREQUAL "")
-  set(s3_test ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/s3/s3_test.py -v)
+  set(s3_test /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/s3/s3_test.py -v)
   guest_test(s3 power ${s3_test} ByTheController)
   guest_test(s3_orders power ${s3_test} ByOrders)
   guest_test(s5 power ${s3_test} WithoutS3)
@@ -187,7 +187,7 @@ guest_test(lab_hypervisor lab lab_hypervisor_tests)
 add_executable(sample_page report/sample_page.cpp)
 target_link_libraries(sample_page PRIVATE report)
 add_dependencies(long_tests sample_page)
-add_test(NAME report_page COMMAND ${Python3_EXECUTABLE}
+add_test(NAME report_page COMMAND /usr/bin/python3
          ${CMAKE_CURRENT_SOURCE_DIR}/report/page_in_browser_test.py -v)
 set_tests_properties(report_page PROPERTIES LABELS commands TIMEOUT 300 ENVIRONMENT
                      "SAMPLE_PAGE=$<TARGET_FILE:sample_page>;NEMURI=$<TARGET_FILE:nemuri>;PYTHONDONTWRITEBYTECODE=1")
@@ -199,7 +199,7 @@ endforeach()
 # Whole pools under `nemuri run`; tests/lab/pool.py puts them together.
 function(lab_suite suite)
   foreach(name ${ARGN})
-    guest_test(lab_${name} ${suite} ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/lab/${name}_test.py -v)
+    guest_test(lab_${name} ${suite} /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/lab/${name}_test.py -v)
     list(REMOVE_ITEM lab_tests ${name}_test.py)
   endforeach()
   set(lab_tests ${lab_tests} PARENT_SCOPE)
@@ -218,14 +218,14 @@ guest_test(lab_smoke lab ${CMAKE_CURRENT_SOURCE_DIR}/lab/lab_smoke.sh)
 # Random faults; by hand for as long as you like (docs/lab.md).
 guest_test(lab_soak outages ${CMAKE_SOURCE_DIR}/tools/lab soak --minutes 1.5 --seed 4)
 
-guest_test(cloud cloud ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/cloud/cloud_test.py -v)
+guest_test(cloud cloud /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/cloud/cloud_test.py -v)
 set_tests_properties(cloud PROPERTIES TIMEOUT 3600)
 
 # These need the optimised build.
 if(CMAKE_BUILD_TYPE STREQUAL Release)
   python_test(sim_goals sim sim_command/goals_test.py)
   guest_test(package_install package ${CMAKE_CURRENT_SOURCE_DIR}/package/install_test.sh)
-  guest_test(room room ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/room/room_test.py -v)
+  guest_test(room room /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/room/room_test.py -v)
   set_tests_properties(sim_goals PROPERTIES TIMEOUT 1800)  # minutes of CPU
   set_tests_properties(room PROPERTIES TIMEOUT 5400)
 endif()
