@@ -91,7 +91,7 @@ class TargetCheck(PoolTest):
         self.moves("web", "h2")
         self.assertNotIn("not_ready", json.dumps(self.controller.status()))
         with socket.create_connection(("10.77.0.2", 5977)):
-            until(lambda: "open console" in run(NEMURI, "explain", "web", "--socket", self.controller.socket).stdout,
+            until(lambda: "console is open" in run(NEMURI, "explain", "web", "--socket", self.controller.socket).stdout,
                   60, "the console counts as open")
         self.lab.verify("web")
         self.shell("h1", f"cd {SHARED}; cp web.qcow2 new; mv new web.qcow2")
