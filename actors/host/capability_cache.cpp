@@ -25,11 +25,15 @@ void CapabilityCache::ask(const std::vector<ports::GuestCpu>& cpus) {
 }
 
 // Saved memory on a host keeps its VM from moving there. So does a transient domain that is shut
-// off; libvirt also lists one for a moment when a VM leaves. libvirt sends no event when these go.
-Instant CapabilityCache::refresh(Instant now, const std::set<VmId>& unread) {
+// off. libvirt also lists a VM for a moment after it has left, which blocks its name. libvirt sends
+// no event when any of these go.
+Instant CapabilityCache::refresh(Instant now, const std::set<VmId>& unread,
+                                 std::ptrdiff_t inactive) {
   constexpr Duration kEvery{30'000};
   const auto blocks = [](const ports::DefinedDomain& one) { return one.saved || !one.persistent; };
-  const bool blocked = last_ && std::ranges::any_of(last_->defined, blocks);
+  const bool blocked =
+      last_ && (std::ssize(last_->defined) > std::max(inactive, std::ptrdiff_t{0}) ||
+                std::ranges::any_of(last_->defined, blocks));
   if (last_ && !blocked && unread.empty()) return Instant::max();
   if (const Instant at = blocked ? refresh_at_ : std::max(refresh_at_, send_at_); now < at)
     return at;

@@ -27,8 +27,10 @@ class CapabilityCache {
   void ask(const VmId& vm);
   void ask(const std::vector<ports::GuestCpu>& cpus);
   /// Asks again, if that is useful and due. `unread`: the host's VMs with an unknown definition.
+  /// `inactive`: how many other VMs the inventory has there, besides those that run.
   /// Returns when to call it again.
-  reactor::Instant refresh(reactor::Instant now, const std::set<VmId>& unread);
+  reactor::Instant refresh(reactor::Instant now, const std::set<VmId>& unread,
+                           std::ptrdiff_t inactive);
   /// When take_call() must be called.
   reactor::Instant due() const { return open_ ? send_at_ : reactor::Instant::max(); }
   ports::InspectCall take_call(reactor::Instant now, const HostId& host);

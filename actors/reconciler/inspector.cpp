@@ -60,7 +60,9 @@ void Inspector::send(Host& host) {
 void Inspector::refresh(Host& host) {
   send(host);
   if (!host.actor.connected()) return;
-  context_.queue.set_deadline(host, host.capabilities.refresh(context_.now, host.use.unread));
+  const auto inactive = std::ssize(host.copies->all) - std::ssize(host.use.residents);
+  context_.queue.set_deadline(host,
+                              host.capabilities.refresh(context_.now, host.use.unread, inactive));
   send(host);
 }
 

@@ -61,7 +61,7 @@ TEST_CASE("preflight: unmanaged: the line says how to mend it") {
         "both have");
 }
 
-TEST_CASE("preflight: saved memory or a transient domain goes away: noticed without an event") {
+TEST_CASE("preflight: a domain that is shut off goes away: noticed without an event") {
   World world = choosy_world({"s1"});
   const auto is_listed = [&] {
     return !world.pool().hosts.at({"wh1"}).capabilities.last()->defined.empty();
@@ -73,7 +73,10 @@ TEST_CASE("preflight: saved memory or a transient domain goes away: noticed with
   SUBCASE("transient") {
     inspection.capabilities.defined = {{.vm = vm_id("c"), .name = "c", .persistent = false}};
   }
-  for (int answer = 0; answer < 2; ++answer) {  // the model itself reports neither
+  SUBCASE("the definition of a VM that has just left") {
+    inspection.capabilities.defined = {{.vm = vm_id("left"), .name = "left"}};
+  }
+  for (int answer = 0; answer < 2; ++answer) {  // the model itself reports none of them
     world.give(input::Inspected{.host = {"wh1"}, .inspection = inspection});
     world.run(1s);
   }
