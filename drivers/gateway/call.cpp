@@ -43,8 +43,7 @@ const char* advice_for(Route route) {
     return "this address is the whole pool; to move a VM, type `nemuri migrate VM [HOST]`";
   if (route == Route::saved_memory)
     return "the pool starts no VM from saved memory, because old memory destroys the disks; shut "
-           "the "
-           "VM down instead, or type `nemuri inhibit VM`, and use virsh on its host";
+           "the VM down instead, or type `nemuri inhibit VM`, and use virsh on its host";
   return "this call is for a single host, but this address is the whole pool; type `nemuri wake "
          "HOST`, and use virsh on that host";
 }

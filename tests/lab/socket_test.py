@@ -154,7 +154,7 @@ class Socket(ToolsTest):
         self.assertEqual(sorted(host for name in "abc" for host in self.states(name)), self.lab.names)
 
     def test_with_all_tools_while_vms_move_and_hosts_power_off(self):
-        self.begin()
+        self.begin(power={"max_cycles_per_day": 0})
         self.on("h1", f"cd {SHARED}; head -c 8M /dev/urandom >db.want; qemu-img convert -O qcow2 db.want db.qcow2")
         self.pool(f"define {self.file('db.xml', tiny_vm('db', disk(SHARED + '/db.qcow2')))}; start db")
         log = pathlib.Path(self.lab.scratch, "virt-manager.log")
