@@ -82,6 +82,13 @@ Job job_of(virDomainPtr domain) {
   return reported_job(domain);
 }
 
+std::optional<DomainState> state_of(virDomainPtr domain) {
+  int state = 0;
+  int reason = 0;
+  if (virDomainGetState(domain, &state, &reason, 0) != 0) return std::nullopt;
+  return to_state(state, reason);
+}
+
 std::optional<DomainStatus> read_once(virDomainPtr domain) {
   int state = 0;
   int reason = 0;
@@ -175,12 +182,12 @@ std::optional<xml::DomainFacts> read_facts(const Conn& conn, const VmId& vm,
 // The controller saves this definition together with the record of its own migration. If somebody
 // else migrates the VM, the next controller would take this migration for nemuri's. So refuse.
 Result<Description> describe(const Conn& conn, const VmId& vm) {
-  const auto look = look_up(conn, vm);
-  if (look.ok() && runs_here(look.value().state) && look.value().job == Job::migration)
+  const Domain domain{conn, vm};
+  const auto state = domain.get() != nullptr ? state_of(domain.get()) : std::nullopt;
+  if (state && runs_here(*state) && job_of(domain.get()) == Job::migration)
     return reactor::Error{Errc::busy, std::string{kMigrates} + ": it is left alone"};
   const std::string tried = on("reading the definition of", vm);
-  const Domain domain{conn, vm};
-  const bool is_off = look.ok() && look.value().state == DomainState::shut_off;
+  const bool is_off = state == DomainState::shut_off;
   const unsigned flags =
       VIR_DOMAIN_XML_SECURE | (is_off ? VIR_DOMAIN_XML_INACTIVE : VIR_DOMAIN_XML_MIGRATABLE);
   auto text =
@@ -189,7 +196,7 @@ Result<Description> describe(const Conn& conn, const VmId& vm) {
     return reactor::Error{Errc::refused,
                           tried + ": it is longer than 256 KiB; shorten its metadata"};
   const bool persistent = text && virDomainIsPersistent(domain.get()) != 0;
-  if (text && look.ok() && is_part(look.value().state))
+  if (text && state && is_part(*state))
     return Description{*text, {}, persistent, xml::summary_of(*text)};
   if (text) {
     const auto snapshots = read_snapshots(domain);
