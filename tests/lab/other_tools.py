@@ -2,6 +2,7 @@
 import os
 import pathlib
 import subprocess
+import time
 
 from lab import LAB_TOOL, NEMURI, SHARED, merged, run, until
 from pool import PoolTest
@@ -70,9 +71,15 @@ class ToolsTest(PoolTest):
         until(lambda: self.vm(name).get("state") == "running" and not self.inhibitors(name), 60, f"{name} may move")
 
     def move(self, name, host):
+        """A host of the lab has one core. It admits no VM while a backup or its own boot uses that."""
+        def arrives():
+            try:
+                return self.vm(name)["host"] == host or self.nemuri("migrate", name, host) is not None
+            except AssertionError as refusal:
+                self.assertIn("not enough CPU", str(refusal))
+                return time.sleep(1)
         self.is_free(name)
-        if self.vm(name)["host"] != host:
-            self.nemuri("migrate", name, host)
+        until(arrives, 60, f"{host} has CPU for {name}")
 
     def is_off(self, host):
         until(lambda: (host, "asleep") in [(one["name"], one["state"]) for one in self.controller.status()["hosts"]], 120, f"{host} is off")
