@@ -16,15 +16,23 @@ Reason Inhibitor::reason() const {
   return {manual_use, {(end.value_or(since) - since).count()}, {}, why, end};
 }
 
+namespace {
+
+// Debian 12's clang, which builds the fuzzers, cannot compile std::ranges::equal_range.
+Inhibitors::List with_key(Inhibitors::List sorted, const auto& key, const auto& key_of) {
+  return {std::ranges::lower_bound(sorted, key, {}, key_of),
+          std::ranges::upper_bound(sorted, key, {}, key_of)};
+}
+
+}  // namespace
+
 Inhibitors::List Inhibitors::of(const HostId& host) const {
   const List without_vm = all().first(all_.size() - of_vms().size());
-  return std::ranges::equal_range(without_vm, host, {},
-                                  [](const Inhibitor& one) -> auto& { return one.id.host; });
+  return with_key(without_vm, host, [](const Inhibitor& one) -> auto& { return one.id.host; });
 }
 
 Inhibitors::List Inhibitors::of(const VmId& vm) const {
-  return std::ranges::equal_range(of_vms(), std::optional{vm}, {},
-                                  [](const Inhibitor& one) { return one.id.vm; });
+  return with_key(of_vms(), std::optional{vm}, [](const Inhibitor& one) { return one.id.vm; });
 }
 
 Inhibitors::List Inhibitors::of_vms() const {
