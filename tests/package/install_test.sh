@@ -134,7 +134,9 @@ power_on() { # power_on MACHINE
     exec systemd-nspawn -D "$SCRATCH/$name" --machine "$name" --boot --register=no --keep-unit \
       --network-namespace-path="/run/netns/$network" --system-call-filter="userfaultfd @memlock" --bind-ro="$usage:/var/cgroup"
   ) >"$SCRATCH/console.$name" 2>&1 &
-  soon pgrep -P $! && INIT[$name]=$(pgrep -P $!) && soon on "$name" 'systemctl is-system-running | grep -qE "running|degraded"'
+  # The first child of systemd-nspawn only prepares the container, and ends.
+  soon pgrep -x systemd -P $! && INIT[$name]=$(pgrep -x systemd -P $!) &&
+    soon on "$name" 'systemctl is-system-running | grep -qE "running|degraded"'
 }
 boot_all() {
   local name
