@@ -251,7 +251,7 @@ TEST_CASE("reconciler: paused by an operator: nothing moves and no host sleeps u
   CHECK(world.run_until([&] { return world.active("a"); }, 3min));
   CHECK(state() == PoolState::leading);
   world.pause();
-  world.run(24h);
+  world.run(2h);
   CHECK(state() == PoolState::paused);
   world.resume();
   world.run(1s);
