@@ -112,8 +112,8 @@ TieText text_of(BlockerKind kind) {
       return {Check::device, "change this in the VM, and restart it"};
     case BlockerKind::faulty_label:
       return {Check::manager,
-              "write manage=no, postcopy=no, apart=NAME, together=NAME or hosts=NAME, with spaces "
-              "between them"};
+              "write manage=no, postcopy=no, reclaim=no, min_memory=6GiB, apart=NAME, "
+              "together=NAME or hosts=NAME, with spaces between them"};
     case BlockerKind::other_manager: return {Check::manager, "migrate it with that software"};
   }
   return {Check::device, ""};

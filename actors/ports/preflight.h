@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "actors/base/fields.h"
+#include "actors/ports/memory.h"
 
 namespace actors::ports {
 
@@ -66,6 +67,9 @@ inline constexpr std::string_view kLeaveAlone = "manage=no", kNoPostcopy = "post
 
 /// True if the label has one of nemuri's keys, but nemuri does not understand it: `manage=false`.
 bool is_faulty_label(std::string_view label);
+/// The least memory that the guest of a VM keeps: `min_memory=6GiB`, `min_memory=75%`, or else
+/// half. With `reclaim=no` or a faulty label, it keeps all.
+Kib minimum_by_labels(const std::vector<std::string>& labels, Kib size);
 
 /// What a VM needs from a host, according to its domain XML.
 struct VmRequirements {
@@ -79,11 +83,12 @@ struct VmRequirements {
   std::vector<std::string> labels{};  ///< <nemuri:labels> of its metadata, for the operator's rules
   /// True: the VM's start or migration allocates all its memory, even if the guest uses little.
   std::optional<bool> fills_memory{};
+  BalloonKind balloon = BalloonKind::none;
   static void fields(auto& archive, auto& self) {
     archive("vm", self.vm)("name", self.name)("memory_kib", self.memory)("virt", self.virt);
     archive("arch", self.arch)("machine", self.machine)("cpu", self.cpu);
     archive("page_sizes_kib", self.page_sizes)("blockers", self.blockers);
-    archive("labels", self.labels)("fills_memory", self.fills_memory);
+    archive("labels", self.labels)("fills_memory", self.fills_memory)("balloon", self.balloon);
   }
 };
 

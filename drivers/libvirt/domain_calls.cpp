@@ -14,6 +14,7 @@
 #include "drivers/libvirt/mapping.h"
 #include "drivers/libvirt/snapshot_calls.h"
 #include "drivers/xml/capabilities_xml.h"
+#include "drivers/xml/edits.h"
 
 namespace drivers::libvirt {
 
@@ -195,6 +196,7 @@ Result<Description> describe(const Conn& conn, const VmId& vm) {
   if (text && text->size() > xml::kMaxDefinitionBytes)
     return reactor::Error{Errc::refused,
                           tried + ": it is longer than 256 KiB; shorten its metadata"};
+  if (text) text = xml::without_own_balloon(*std::move(text));
   const bool persistent = text && virDomainIsPersistent(domain.get()) != 0;
   if (text && state && is_part(*state))
     return Description{*text, {}, persistent, xml::summary_of(*text)};

@@ -1,5 +1,7 @@
 #include "drivers/xml/edits.h"
 
+#include "actors/base/text.h"
+#include "actors/ports/memory.h"
 #include "drivers/xml/node_text.h"
 
 namespace drivers::xml {
@@ -26,6 +28,20 @@ std::string without_secrets(const std::string& xml) {
     one.attribute() ? one.parent().remove_attribute(one.attribute())
                     : one.parent().remove_child(one.node());
   return secrets.empty() ? xml : text_of(document.document_element());
+}
+
+// libvirt always prints both elements like this. All other bytes stay as they are.
+std::string without_own_balloon(std::string xml) {
+  const auto number_after = [&](std::string_view tag) {
+    const std::size_t at = xml.find(tag),
+                      first = at == xml.npos ? xml.size() : xml.find('>', at) + 1;
+    return std::string_view{xml}.substr(first, xml.find('<', first) - first);
+  };
+  const std::string_view current = number_after("\n  <currentMemory ");
+  if (actors::ports::is_own_size({actors::to_number(current).value_or(0)}))
+    xml.replace(static_cast<std::size_t>(current.data() - xml.data()), current.size(),
+                std::string{number_after("\n  <memory ")});
+  return xml;
 }
 
 std::optional<std::string> metadata_in(const std::string& xml, const std::string& uri) {

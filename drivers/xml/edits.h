@@ -12,6 +12,9 @@ std::string replace_uuid(const std::string& xml, const std::string& uuid);
 std::string name_in(const std::string& xml);
 /// A domain without the passwords and cookies that only VIR_DOMAIN_XML_SECURE shows.
 std::string without_secrets(const std::string& xml);
+/// The live XML of a domain, with all its memory if nemuri has set its balloon. So nemuri's size
+/// gets into no definition.
+std::string without_own_balloon(std::string xml);
 /// The element of a domain's <metadata> in this namespace, without its prefix, as libvirt gives it.
 std::optional<std::string> metadata_in(const std::string& xml, const std::string& uri);
 
