@@ -5,6 +5,7 @@
 #pragma once
 
 #include "actors/ports/done.h"
+#include "actors/ports/memory.h"
 #include "actors/ports/probe.h"
 
 namespace actors::ports {
@@ -19,11 +20,13 @@ enum class CommandKind {
   end_incoming,   ///< close the connection of a VM that waits for a source that is gone
   probe,          ///< report the state of disks, networks and other resources
   end_autostart,  ///< take a VM off the list of those that wait for their start; has no reply
-  judge_start     ///< the answer to libvirt's hook; has no reply
+  judge_start,    ///< the answer to libvirt's hook; has no reply
+  plan_memory     ///< replaces the last MemoryPlan; has no reply
 };
 constexpr auto names(CommandKind) {
-  return std::array{"suspend"sv,      "cancel"sv, "ack"sv,           "identify"sv,
-                    "end_incoming"sv, "probe"sv,  "end_autostart"sv, "judge_start"sv};
+  return std::array{"suspend"sv,       "cancel"sv,       "ack"sv,
+                    "identify"sv,      "end_incoming"sv, "probe"sv,
+                    "end_autostart"sv, "judge_start"sv,  "plan_memory"sv};
 }
 
 enum class SleepMode {
@@ -49,10 +52,12 @@ struct AgentCommand {
   std::optional<Probe> probe{};
   std::optional<SleepMode> mode{};         ///< suspend: how the host sleeps; none: to RAM
   std::optional<std::string> objection{};  ///< judge_start: why the VM must not start
+  std::optional<MemoryPlan> memory{};
   static void fields(auto& archive, auto& self) {
     archive("command", self.kind)("boot", self.boot)("epoch", self.epoch)("ttl_ms", self.ttl);
     archive("of", self.of)("wake_after_ms", self.wake_after)("manual_grace_ms", self.manual_grace);
     archive("vm", self.vm)("probe", self.probe)("mode", self.mode)("objection", self.objection);
+    archive("memory", self.memory);
   }
 };
 

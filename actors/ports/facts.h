@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "actors/ports/memory.h"
 #include "actors/ports/preflight.h"
 #include "actors/ports/probe.h"
 
@@ -46,6 +47,7 @@ struct VmSample {
   VmId vm;
   Use use;
   std::int32_t vcpus = 1;
+  GuestMemory guest{};
 };
 
 /// One second of one host: an entry of its stream `stats:H`.
@@ -59,6 +61,7 @@ struct HostSample {
   reactor::Duration dt{};     ///< duration of the sample, 1 s
   Use use;
   std::vector<VmSample> vms;
+  MemoryPressure pressure = MemoryPressure::none;
 };
 
 /// One VM in the list that a host's agent reports.

@@ -14,6 +14,8 @@ inline constexpr std::size_t kMax<std::optional<actors::ports::Probe>> =
 template <>
 inline constexpr std::size_t kMax<std::optional<actors::ports::ProbeResult>> =
     8 * actors::ports::kMaxProbeBytes;
+template <>
+inline constexpr std::size_t kMax<std::optional<actors::ports::MemoryPlan>> = 1 << 20;
 
 namespace {
 
@@ -101,6 +103,9 @@ Result<AgentCommand> decode_command(const Value& fields) {
   if (command.ok() &&
       command.value().probe.has_value() != (command.value().kind == CommandKind::probe))
     return malformed("command", "probe: missing, not understood, or in another kind of command");
+  if (command.ok() &&
+      command.value().memory.has_value() != (command.value().kind == CommandKind::plan_memory))
+    return malformed("command", "memory: missing, not understood, or in another kind of command");
   return command;
 }
 

@@ -24,7 +24,8 @@ using reactor::Result;
 
 constexpr std::string_view kVersion = "1";
 constexpr std::size_t kHeader = 14;  ///< number of fields before the VMs
-constexpr std::size_t kVmNumbers = 8;
+constexpr std::size_t kVmNumbers = 10, kVmNumbersWithoutGuest = 8;
+constexpr std::string_view kPressure = "mem_pressure";  ///< optional, after the header
 
 struct ValueFields {
   const std::vector<Value>& items;
@@ -42,14 +43,17 @@ struct ReplyFields {
   }
 };
 
-/// The upper limits of the numbers in a VM's field: CPU, vCPUs, memory, four I/O rates, CPU wait.
+/// The upper limits of the numbers in a VM's field: CPU, vCPUs, memory, four I/O rates, CPU wait,
+/// need, balloon.
 constexpr std::array<std::int64_t, kVmNumbers> kVmLimits{
-    kMaxMcores, kMaxVcpus, kMaxAmount, kMaxAmount, kMaxAmount, kMaxAmount, kMaxAmount, kMaxMcores};
+    kMaxMcores, kMaxVcpus,  kMaxAmount, kMaxAmount, kMaxAmount,
+    kMaxAmount, kMaxAmount, kMaxMcores, kMaxAmount, kMaxAmount};
 
 // Ignores further words, because newer agents may add some.
 bool read_numbers(std::string_view text, std::array<std::int64_t, kVmNumbers>& numbers) {
   const char *at = text.data(), *end = at + text.size();
   for (std::size_t i = 0; i < kVmNumbers; ++i) {
+    if (at == end && i >= kVmNumbersWithoutGuest) break;
     if (at == end || *at == '-') return false;
     const auto [stop, error] = std::from_chars(at, end, numbers[i]);
     if (error != std::errc{} || (stop != end && *stop != ' ') || numbers[i] > kVmLimits[i])
@@ -63,6 +67,7 @@ bool read_vm(std::string_view text, VmSample& vm) {
   std::array<std::int64_t, kVmNumbers> n{};
   if (!read_numbers(text, n) || n[1] < 1) return false;
   vm.use = {{n[0]}, {n[2]}, {n[7]}, {n[3], n[4], n[5], n[6]}};
+  vm.guest = {{n[8]}, {n[9]}};
   vm.vcpus = static_cast<std::int32_t>(n[1]);
   return true;
 }
@@ -73,7 +78,7 @@ class StatsDecoder {
   explicit StatsDecoder(List list) : list_(list) {}
 
   Result<HostSample> decode() {
-    if (!shape() || !header() || !vms())
+    if (!shape() || !header() || !pressure() || !vms())
       return Error{Errc::malformed, "stats entry: " + std::move(fault_)};
     return std::move(sample_);
   }
@@ -133,6 +138,15 @@ class StatsDecoder {
     return true;
   }
 
+  bool pressure() {
+    std::int64_t level = 0;
+    if (at_ < list_.size() && list_[at_] == kPressure &&
+        !number(kPressure, level, 0, std::ssize(names(MemoryPressure{})) - 1))
+      return false;
+    sample_.pressure = static_cast<MemoryPressure>(level);
+    return true;
+  }
+
   bool vms() {
     sample_.vms.resize((list_.size() - at_) / 2);
     VmId before;
@@ -185,7 +199,11 @@ std::string vm_text(const VmSample& vm) {
     text.append(std::to_string(number)).append(" ");
   for (const IoKind& kind : kIoKinds)
     text.append(std::to_string(vm.use.io.*kind.field)).append(" ");
-  return text.append(std::to_string(vm.use.cpu_wait.count));
+  text.append(std::to_string(vm.use.cpu_wait.count));
+  if (vm.guest == GuestMemory{}) return text;
+  for (const actors::Kib memory : {vm.guest.need, vm.guest.balloon})
+    text.append(" ").append(std::to_string(memory.count));
+  return text;
 }
 
 }  // namespace
@@ -207,9 +225,11 @@ Fields encode_stats(const HostSample& sample) {
                 {"tx", number(use.io.net_out)},
                 {"rd", number(use.io.disk_read)},
                 {"wr", number(use.io.disk_write)}};
+  if (sample.pressure != MemoryPressure::none)
+    fields.emplace_back(kPressure, number(static_cast<int>(sample.pressure)));
   for (const VmSample& vm : sample.vms)
     fields.emplace_back(vm.vm.text(), vm_text(vm));
-  std::sort(fields.begin() + static_cast<std::ptrdiff_t>(kHeader), fields.end());
+  std::sort(fields.end() - std::ssize(sample.vms), fields.end());
   return fields;
 }
 

@@ -180,6 +180,7 @@ void SimAgent::hear(const actors::CommandId& id, const actors::ports::AgentComma
       if (const auto vm = shared_.world.find(*command.vm); vm && autostart_.erase(*vm) > 0)
         domains_changed();
       return;
+    case actors::ports::CommandKind::plan_memory:
     case actors::ports::CommandKind::judge_start:
     case actors::ports::CommandKind::identify: return;
   }

@@ -178,3 +178,17 @@ TEST_CASE("sampler: libvirt is always late: its VMs are measured by their proces
   REQUIRE(find(*sample, kWeb) != nullptr);
   CHECK(find(*sample, kWeb)->use.cpu.count == 250);
 }
+
+TEST_CASE("sampler: a host stalls if it swaps much, or if programs wait long for memory") {
+  const auto stalls = [](std::int64_t waited_us, std::int64_t pages) {
+    Sampler sampler;
+    (void)sampler.take(reading(1'000, 0, DomainList{}));
+    Reading next = reading(2'000, 0, DomainList{});
+    next.host.memory_stall_us = waited_us;
+    next.host.pages_swapped_out = pages;
+    return sampler.take(next).value().pressure == actors::ports::MemoryPressure::stalls;
+  };
+  CHECK_FALSE(stalls(5'000, 100));
+  CHECK(stalls(200'000, 0));
+  CHECK(stalls(0, 10'000));
+}

@@ -45,10 +45,11 @@ HostSample sample_of(int vms) {
 
 bool same(const HostSample& a, const HostSample& b) {
   const auto vm_same = [](const VmSample& x, const VmSample& y) {
-    return x.vm == y.vm && x.use == y.use && x.vcpus == y.vcpus;
+    return x.vm == y.vm && x.use == y.use && x.vcpus == y.vcpus && x.guest == y.guest;
   };
   return a.host == b.host && a.boot == b.boot && a.seq == b.seq && a.revision == b.revision &&
          a.t == b.t && a.wall == b.wall && a.dt == b.dt && a.use == b.use &&
+         a.pressure == b.pressure &&
          std::equal(a.vms.begin(), a.vms.end(), b.vms.begin(), b.vms.end(), vm_same);
 }
 
@@ -154,11 +155,21 @@ TEST_CASE("stats: CPU that a VM waits for: newer agents may report more") {
   Fields fields = encode_stats(sample_of(3));
   const std::string without = "802 3 2097152 0 0 0 0";
   CHECK(fields[16].second == without + " 2");
-  for (const auto& [more, wait] : {std::pair{" 7", 7}, {" 7 8 new", 7}}) {
+  for (const auto& [more, wait] : {std::pair{" 7", 7}, {" 7 8 9 new", 7}}) {
     fields[16].second = without + more;
     CHECK(decode_stats(as_value(fields)).value().vms[2].use.cpu_wait == Mcores{wait});
   }
   fields[16].second = without + " x";
+  CHECK_FALSE(decode_stats(as_value(fields)).ok());
+}
+
+TEST_CASE("stats: the memory of guests, and the host's pressure") {
+  HostSample sample = sample_of(3);
+  sample.pressure = MemoryPressure::exhausted;
+  sample.vms[1].guest = {Kib{300}, Kib{200}};
+  Fields fields = encode_stats(sample);
+  CHECK(same(decode_stats(as_value(fields)).value(), sample));
+  set("mem_pressure", "3")(fields);
   CHECK_FALSE(decode_stats(as_value(fields)).ok());
 }
 
@@ -304,6 +315,18 @@ TEST_CASE("command: written and read back: the same") {
   CHECK(encode_command(command).back() ==
         std::pair<std::string, std::string>{"wake_after_ms", "43200000"});
   CHECK(decode_command(as_value(encode_command(command))).value().wake_after == command.wake_after);
+}
+
+TEST_CASE("command: a plan for the memory of a full host") {
+  AgentCommand command;
+  command.kind = CommandKind::plan_memory;
+  command.boot.text = "b1";
+  CHECK_FALSE(decode_command(as_value(encode_command(command))).ok());
+  command.memory = MemoryPlan{.limit = {1 << 30}, .arrivals = {{vm_id("a"), {1 << 20}}}};
+  for (int n = 1; n <= 1'000; ++n)
+    command.memory->guests.push_back(
+        {vm_id(uuid(n)), {3 << 20}, {2 << 20}, BalloonKind::autodeflate, n == 7});
+  CHECK(decode_command(as_value(encode_command(command))).value().memory == command.memory);
 }
 
 TEST_CASE("command, reply: of one VM: named, and written back by its agent") {

@@ -50,7 +50,8 @@ Agent::Agent(reactor::Loop& loop, AgentSettings settings, const drivers::redis::
       sampling_(loop, settings_, libvirt_,
                 {[this](HostSample sample) { have_sample(std::move(sample)); },
                  [this](const DomainList& domains) { have_domains(domains); },
-                 [this] { look_at_inventory(); }}),  // libvirt may have a new UUID
+                 [this] { look_at_inventory(); },  // libvirt may have a new UUID
+                 std::bind_front(&Balloons::take, &balloons_)}),
       redis_(loop, endpoint, {[this] { connected(); }, [this](const auto&) { outbox_.down(); }}),
       commands_(loop, redis_, keys_.commands(settings_.host),
                 {[this](std::int64_t epoch) {
@@ -152,6 +153,7 @@ void Agent::have_sample(HostSample sample) {
   sample.host = info_.host;
   sample.boot = info_.boot;
   sample.revision = info_.revision;
+  balloons_.complete(sample);
   if (sample.seq % actors::ports::kInfoEvery == 0) outbox_.put_info(write_info(keys_, info_));
   outbox_.put_sample(write_sample(keys_, sample));
   if (!info_.uses.empty() && sample.seq % kUsesEvery == 0) look_at_inventory();
@@ -179,7 +181,8 @@ void Agent::put_info() {
 void Agent::heard(const ReceivedCommand& heard) {
   const auto epoch = validator_.epoch();
   const auto why_not = validator_.check(heard.command, heard.age);
-  drivers::log::info("command {}: {}", heard.id.text, actors::name_of(heard.command.kind));
+  if (!heard.command.memory)
+    drivers::log::info("command {}: {}", heard.id.text, actors::name_of(heard.command.kind));
   if (validator_.epoch() != epoch && watch_.known()) put_info();
   if (why_not)
     refuse(heard, RefusalKind::stale_command, *why_not);
@@ -201,6 +204,7 @@ void Agent::follow(const ReceivedCommand& heard) {
       end_autostart(settings_.state_dir, *heard.command.vm);
       return look_at_inventory();
     case CommandKind::judge_start: return;  // the hook reads it
+    case CommandKind::plan_memory: return balloons_.follow(*heard.command.memory);
     case CommandKind::identify: break;
   }
   if (watch_.known()) renew_info();
@@ -366,6 +370,7 @@ void Agent::notice_foreign_sleep() {
 void Agent::end(std::function<void()> ended) {
   ending_ = true;
   sampling_.stop();
+  balloons_.hand_back();
   power(actors::agent::Terminating{});
   if (watch_.known() && info_.state == AgentState::up) {
     info_.state = AgentState::stopped;
@@ -373,7 +378,7 @@ void Agent::end(std::function<void()> ended) {
   }
   const auto limit = loop_.now() + settings_.exit_limit;
   const auto look = [this, limit, ended = std::move(ended)](const auto& again) -> void {
-    if (outbox_.empty() || loop_.now() >= limit) return ended();
+    if ((outbox_.empty() && balloons_.is_idle()) || loop_.now() >= limit) return ended();
     loop_.after(kLookAtEnd, [again] { again(again); });
   };
   look(look);

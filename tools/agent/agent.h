@@ -12,6 +12,7 @@
 #include "actors/agent/suspend_machine.h"
 #include "drivers/redis/keys.h"
 #include "tools/agent/agent_settings.h"
+#include "tools/agent/balloons.h"
 #include "tools/agent/command_receiver.h"
 #include "tools/agent/controllers.h"
 #include "tools/agent/inventory.h"
@@ -84,6 +85,7 @@ class Agent {
   InventoryWatch watch_{settings_.inventory_every};
   actors::agent::SuspendMachine suspend_;
   LocalLibvirt libvirt_;
+  Balloons balloons_{loop_, settings_, libvirt_};
   Sleeper sleeper_;
   Outbox outbox_;
   Sampling sampling_;

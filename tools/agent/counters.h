@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "actors/agent/memory_manager.h"
 #include "actors/ports/facts.h"
 
 namespace tools::agent {
@@ -13,6 +14,9 @@ namespace tools::agent {
 struct HostCounters {
   std::int64_t cpu_us = 0;
   actors::Kib memory;  ///< in use
+  actors::Kib free_swap{};
+  std::int64_t memory_stall_us = 0;  ///< how long programs have waited for memory
+  std::int64_t pages_swapped_out = 0;
 };
 
 /// The counters of one active domain in libvirt's bulk statistics. Missing figures are 0 or none.
@@ -23,6 +27,7 @@ struct DomainCounters {
   actors::Kib max_memory, memory;
   std::optional<std::int64_t> cpu_us;
   std::optional<std::int64_t> cpu_wait_us;  ///< how long its vCPUs were ready, but had no core
+  actors::agent::GuestReading guest{};
 };
 
 using DomainList = std::vector<DomainCounters>;

@@ -54,6 +54,14 @@ reactor::Error unreadable(const std::string& path) {
           "reading " + path + ": not there, or not what was expected in it"};
 }
 
+// The first line of the pressure is "some avg10=0.00 avg60=0.00 avg300=0.00 total=0".
+void read_pressure(const std::string& proc, HostCounters& counters) {
+  const std::string pressure = text_of(proc + "/pressure/memory");
+  const std::string some = pressure.substr(0, pressure.find('\n'));
+  counters.memory_stall_us = actors::to_number(some.substr(some.rfind('=') + 1)).value_or(0);
+  counters.pages_swapped_out = value_of(text_of(proc + "/vmstat"), "pswpout").value_or(0);
+}
+
 std::optional<Memory> machine_memory(const AgentSettings& settings) {
   return memory_use(text_of(settings.proc + "/meminfo"));
 }
@@ -72,7 +80,9 @@ std::optional<std::int64_t> busy_time(std::string_view stat, std::int64_t ticks_
 std::optional<Memory> memory_use(std::string_view meminfo) {
   const auto total = value_of(meminfo, "MemTotal:"), available = value_of(meminfo, "MemAvailable:");
   if (!total || !available) return std::nullopt;
-  return Memory{{*total}, {std::max<std::int64_t>(*total - *available, 0)}};
+  return Memory{{*total},
+                {std::max<std::int64_t>(*total - *available, 0)},
+                {value_of(meminfo, "SwapFree:").value_or(0)}};
 }
 
 // The second field is the program's name in brackets, and it can contain any character. So this
@@ -139,8 +149,11 @@ std::optional<ProcessCpu> ProcessReader::read_process(std::int64_t pid) const {
 
 reactor::Result<HostCounters> read_host(const AgentSettings& settings) {
   HostCounters counters;
-  if (const auto memory = machine_memory(settings)) counters.memory = memory->used;
+  const Memory memory = machine_memory(settings).value_or(Memory{});
+  counters.memory = memory.used;
   if (settings.cgroup.empty()) {
+    counters.free_swap = memory.free_swap;
+    read_pressure(settings.proc, counters);
     const auto busy = busy_time(text_of(settings.proc + "/stat"), sysconf(_SC_CLK_TCK));
     if (!busy) return unreadable(settings.proc + "/stat");
     counters.cpu_us = *busy;

@@ -58,6 +58,7 @@ std::optional<std::int64_t> busy_time(std::string_view stat, std::int64_t ticks_
 
 struct Memory {
   actors::Kib total, used;  ///< used: memory that is not available for new programs
+  actors::Kib free_swap{};
 };
 std::optional<Memory> memory_use(std::string_view meminfo);
 

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "drivers/libvirt_objects.h"
+#include "tools/base/wall_clock.h"
 
 namespace tools::agent {
 
@@ -38,6 +39,22 @@ std::optional<std::int64_t> cpu_wait_us(const virDomainStatsRecord& record) {
   return sum;
 }
 
+// QEMU stamps a report with the whole second, and repeats it until the next one comes.
+actors::agent::GuestReading guest_of(const virDomainStatsRecord& record,
+                                     const DomainCounters& domain) {
+  actors::agent::GuestReading out{
+      domain.vm,
+      domain.max_memory,
+      {number(record, "balloon.current").value_or(domain.max_memory.count)},
+      domain.memory};
+  const auto usable = number(record, "balloon.usable"),
+             at_s = number(record, "balloon.last-update");
+  if (!usable || at_s <= 0) return out;
+  out.usable = std::min(actors::Kib{*usable}, out.size);
+  out.age = std::max<reactor::Duration>(wall_clock() - std::chrono::seconds{*at_s}, {});
+  return out;
+}
+
 DomainCounters counters_of(const virDomainStatsRecord& record) {
   DomainCounters counters;
   counters.vm = drivers::id_of(record.dom);
@@ -47,6 +64,7 @@ DomainCounters counters_of(const virDomainStatsRecord& record) {
   counters.memory = {number(record, "balloon.rss").value_or(0)};  // missing while the VM is busy
   if (const auto nanoseconds = number(record, "cpu.time")) counters.cpu_us = *nanoseconds / 1'000;
   counters.cpu_wait_us = cpu_wait_us(record);
+  counters.guest = guest_of(record, counters);
   return counters;
 }
 

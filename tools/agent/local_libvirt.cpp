@@ -9,6 +9,7 @@
 #include "drivers/libvirt_objects.h"
 #include "drivers/xml/capabilities_xml.h"
 #include "tools/agent/autostart.h"
+#include "tools/agent/balloons.h"
 #include "tools/agent/inspection.h"
 #include "tools/agent/inventory.h"
 #include "tools/agent/processes.h"
@@ -28,6 +29,7 @@ using reactor::Result;
 
 constexpr auto kFirstPause = 500ms, kMaxPause = 10'000ms;
 constexpr std::size_t kProbesAtOnce = 4, kProbesWaiting = 16;
+constexpr std::size_t kChangesAtOnce = 2, kChangesWaiting = 4'096;
 
 // On the target, an incoming precopy looks like a postcopy that has not switched yet. Only the
 // source shows the difference, and the controller has checked the source. A postcopy that libvirt
@@ -165,7 +167,8 @@ LocalLibvirt::LocalLibvirt(reactor::Loop& loop, const AgentSettings& settings)
       residents_(loop),
       waiting_(loop),
       starts_(loop),
-      probes_(loop, kProbesAtOnce, kProbesWaiting) {
+      probes_(loop, kProbesAtOnce, kProbesWaiting),
+      changes_(loop, kChangesAtOnce, kChangesWaiting) {
   virInitialize();
   virSetErrorFunc(nullptr, [](void*, virErrorPtr) {});
 }
@@ -198,6 +201,15 @@ void LocalLibvirt::probe(const Probe& probe, const Done<ProbeResult>& done) {
   };
   if (probes_.submit([this, call] { return answer(call); }, done)) return;
   loop_.post([done] { done(Error{Errc::busy, "too many probes are waiting"}); });
+}
+
+void LocalLibvirt::change_memory(const actors::agent::MemoryAction& action,
+                                 const Done<reactor::Unit>& done) {
+  const Call<reactor::Unit> call = [action](virConnectPtr connection) {
+    return agent::change_memory(connection, action);
+  };
+  if (changes_.submit([this, call] { return answer(call); }, done)) return;
+  loop_.post([done] { done(Error{Errc::busy, "too many changes are waiting"}); });
 }
 
 void LocalLibvirt::residents(Duration limit, Done<std::vector<std::string>> done) {

@@ -78,6 +78,9 @@ class LocalLibvirt {
   /// hangs, `done` waits for it.
   void probe(const actors::ports::Probe& probe, const Done<actors::ports::ProbeResult>& done);
 
+  /// See balloons.h. If libvirt hangs, `done` waits for it.
+  void change_memory(const actors::agent::MemoryAction& action, const Done<reactor::Unit>& done);
+
  private:
   struct Lane {
     explicit Lane(reactor::Loop& loop) : pool(loop, 1, 1) {}
@@ -115,7 +118,7 @@ class LocalLibvirt {
   std::chrono::steady_clock::time_point next_try_{};
   std::chrono::milliseconds pause_;
   Lane counters_, io_, inventory_, residents_, waiting_, starts_;  ///< last: they use the others
-  reactor::ThreadPool probes_;
+  reactor::ThreadPool probes_, changes_;
 };
 
 }  // namespace tools::agent

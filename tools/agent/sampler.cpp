@@ -45,6 +45,12 @@ Use used(const HostCounters& before, const HostCounters& now, Span dt) {
   return use;
 }
 
+// Programs wait for a twentieth of the time, or Linux swaps 4 MB each second.
+bool stalls(const HostCounters& before, const HostCounters& now, Span dt) {
+  return growth(before.memory_stall_us, now.memory_stall_us) > 50 * dt.count() ||
+         growth(before.pages_swapped_out, now.pages_swapped_out) > dt.count();
+}
+
 std::optional<std::int64_t> spent(const std::optional<ProcessCpu>& before,
                                   const std::optional<ProcessCpu>& now) {
   if (!before || !now || before->started != now->started) return std::nullopt;
@@ -86,6 +92,8 @@ std::optional<HostSample> Sampler::take(const Reading& reading) {
   sample.wall = reading.wall;
   sample.dt = reading.t - before->t;
   sample.use = used(before->host, reading.host, sample.dt);
+  if (stalls(before->host, reading.host, sample.dt))
+    sample.pressure = actors::ports::MemoryPressure::stalls;
   return sample;
 }
 
@@ -184,8 +192,10 @@ void Sampling::read() {
   if (!host.ok()) return;
   const auto reading = std::make_shared<std::optional<Reading>>(
       Reading{boottime(), wall_clock(), host.value(), {}, processes_.read(domains_)});
-  const auto answered = [this, run = run_, reading](const reactor::Result<DomainList>& domains) {
+  const auto answered = [this, run = run_, reading,
+                         counters = host.value()](const reactor::Result<DomainList>& domains) {
     if (run != run_) return;
+    if (domains.ok()) events_.memory(counters, domains.value());
     if (*reading) return finish(*std::exchange(*reading, std::nullopt), domains);
     if (domains.ok()) take_late(domains.value());
   };

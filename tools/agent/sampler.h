@@ -66,6 +66,8 @@ struct SamplingEvents {
   std::function<void(actors::ports::HostSample)> sample;
   std::function<void(const DomainList&)> domains;  ///< called with each answer of libvirt
   std::function<void()> back;                      ///< libvirt answers again
+  /// Also called with each answer, before its sample.
+  std::function<void(const HostCounters&, const DomainList&)> memory;
 };
 
 /// Takes a sample each second: reads the host's counters, asks libvirt, and passes the sample on.
