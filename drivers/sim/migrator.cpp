@@ -255,8 +255,9 @@ MigrationRecord Migrator::record_of(const Move& move, bool completed) const {
 }
 
 std::int64_t Migrator::memory_of(const Move& move) const {
-  const VmModel& vm = world_.vms()[move.vm].model;
-  return vm.memory.count * vm.resident_pct / 100 * 1'024;
+  const Vm& vm = world_.vms()[move.vm];
+  const Kib full = std::min(vm.model.memory * vm.model.resident_pct / 100, vm.memory.actual());
+  return std::max(full, vm.memory.touched()).count * 1'024;
 }
 
 }  // namespace drivers::sim

@@ -84,18 +84,40 @@ struct LoadTrace {
 
 using LoadModel = std::variant<std::vector<LoadStep>, LoadModes, LoadTrace>;
 
+struct NeedStep {
+  Duration at{};
+  actors::Kib need{};  ///< memory that the guest cannot drop, from `at` on
+  bool reboots = false;
+};
+
+enum class BalloonModel {
+  plain,
+  autodeflate,
+  none,
+  ignores,  ///< the guest reports, but its balloon does not move
+  lies      ///< the guest goes on to use the pages of its balloon
+};
+constexpr auto names(BalloonModel) {
+  using namespace std::string_view_literals;
+  return std::array{"plain"sv, "autodeflate"sv, "none"sv, "ignores"sv, "lies"sv};
+}
+
 struct VmModel {
   std::string name;
   actors::HostId on;
   std::int64_t vcpus = 1;
   actors::Kib memory;
-  std::int64_t resident_pct = 100;  ///< share of its memory that the VM uses
+  std::int64_t resident_pct = 100;  ///< its file cache grows up to this share of its memory
   std::int64_t dirty_bytes = 0;     ///< memory that it changes per second of CPU time
   LoadModel load;
   bool has_snapshot = false;
   bool autostart = false;  ///< on every host that defines it
   std::vector<std::string> labels{};
   std::optional<actors::VmId> id{};  ///< none: see vm_id()
+  std::vector<NeedStep> needs{};     ///< before the first: see GuestMemory
+  std::int64_t fill_bytes_s = 0;     ///< how fast its cache grows; 0: at once
+  BalloonModel balloon = BalloonModel::plain;
+  bool had_balloon = false;  ///< an earlier controller has begun to take its memory
 };
 
 enum class FaultKind {
@@ -241,6 +263,8 @@ struct Scenario {
   std::vector<Fault> faults;
   std::vector<ManualAction> deeds;  ///< virsh commands of people and tools, not of nemuri
   Duration recover_until{};         ///< until then, a careless operator types `nemuri recover`
+  /// False: hosts have endless swap space, at no cost. Scenario files always have true.
+  bool oom_killer = false;
   Baseline baseline = Baseline::same_hosts;
   std::vector<PaperFigure> paper;
 };

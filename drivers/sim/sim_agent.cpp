@@ -67,6 +67,7 @@ void SimAgent::follow_name() {
 void SimAgent::end() {
   ++samples_;
   suspend_ = actors::agent::SuspendMachine{kAckLimit};
+  memory_ = {};
   told_to_sleep_.reset();
 }
 
@@ -181,6 +182,8 @@ void SimAgent::hear(const actors::CommandId& id, const actors::ports::AgentComma
         domains_changed();
       return;
     case actors::ports::CommandKind::plan_memory:
+      quiet_s_ = 0;
+      return memory_.follow(shared_.loop.now(), *command.memory);
     case actors::ports::CommandKind::judge_start:
     case actors::ports::CommandKind::identify: return;
   }

@@ -1,12 +1,13 @@
 // The agent of one simulated host. It sends a sample each second, and its info at its start, after
 // each resume and when the host's VMs change. It also puts its host to sleep.
 //
-// The real agent's code (CommandValidator, SuspendMachine) decides how it answers commands. Only
+// The real agent's code (actors/agent/) decides how it answers commands. Only
 // the checks of the host, the clock and the sleep are simulated.
 #pragma once
 
 #include <optional>
 
+#include "actors/agent/memory_manager.h"
 #include "actors/agent/suspend_machine.h"
 #include "drivers/sim/agent_outlet.h"
 #include "drivers/sim/faults.h"
@@ -80,12 +81,15 @@ class SimAgent {
   struct Counter {
     VmId id;
     std::size_t vm = 0, place = 0;  ///< in World::vms(), and in Host::domains
-    actors::Kib memory;
+    actors::Kib memory{};
+    actors::ports::GuestMemory guest{};
     std::int32_t vcpus = 1;
     std::int64_t cpu_ns = INT64_MAX, wait_ns = 0;  ///< at the last sample; the maximum: none yet
   };
 
   void list_domains(const Host& host);
+  void manage_memory(const Host& host);
+  void act(const actors::agent::MemoryAction& action);
 
   AgentWorld shared_;
   const std::size_t host_;
@@ -97,7 +101,11 @@ class SimAgent {
   Duration up_before_;  ///< BOOTTIME at the loop's time zero
   actors::agent::CommandValidator validator_;
   actors::agent::SuspendMachine suspend_;
-  Duration up_since_{};  ///< BOOTTIME of the last start or resume
+  actors::agent::MemoryManager memory_;
+  std::int64_t memory_changes_ = -1;  ///< of the host, when the agent last looked
+  std::int64_t quiet_s_ = 0;          ///< since then, or since the last plan
+  bool manages_memory_ = false;       ///< without a plan or a balloon, it only reads the needs
+  Duration up_since_{};               ///< BOOTTIME of the last start or resume
   std::int64_t revision_ = 0, seq_ = 0;
   int samples_ = 0;  ///< increased to cancel the running timer for samples
   std::optional<Instant> counted_;

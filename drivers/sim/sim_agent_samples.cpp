@@ -15,7 +15,6 @@ namespace {
 constexpr Duration kInterval{1'000};
 // Each host sends its samples a little later than the one before it, so that they do not coincide.
 constexpr Duration kPhase{7};
-constexpr actors::Kib kHostUses{256LL * 1024};
 constexpr std::int64_t kHostBreathes = 251;  // KiB: the memory in use always changes a little
 constexpr std::int64_t kNsPerUs = 1'000;
 
@@ -59,17 +58,21 @@ void SimAgent::send_sample() {
   const std::int64_t dt_ms = before ? (now - *before).count() : 1;
   std::vector<VmSample> vms = vm_samples(host, dt_ms);
   if (!before) return;
-  HostSample sample{.host = name(),
-                    .boot = boot_,
-                    .seq = ++seq_,
-                    .revision = revision_,
-                    .t = boottime(),
-                    .wall = wall_clock(),
-                    .dt = Duration{dt_ms},
-                    .use = {.cpu = mcores(spent, dt_ms), .memory = kHostUses + breath(seq_)},
-                    .vms = std::move(vms)};
+  HostSample sample{
+      .host = name(),
+      .boot = boot_,
+      .seq = ++seq_,
+      .revision = revision_,
+      .t = boottime(),
+      .wall = wall_clock(),
+      .dt = Duration{dt_ms},
+      .use = {.cpu = mcores(spent, dt_ms), .memory = shared_.world.own_memory() - breath(seq_)},
+      .vms = std::move(vms)};
   for (const VmSample& vm : sample.vms)
-    sample.use.memory = sample.use.memory + vm.use.memory;
+    sample.use.memory += vm.use.memory;
+  sample.use.memory = std::max(sample.use.memory, breath(seq_));
+  if (std::ranges::any_of(host.domains, &Domain::waits_for_memory))
+    sample.pressure = actors::ports::MemoryPressure::exhausted;
   // The real agent notices as often that a VM of its autostart list was undefined.
   const auto is_gone = [this](std::size_t vm) {
     return !shared_.world.hosts()[host_].defined.contains(vm);
@@ -107,10 +110,9 @@ void SimAgent::spoil(HostSample& sample) {
 // Like the real agent, this leaves out a VM in the second in which it first appears.
 std::vector<VmSample> SimAgent::vm_samples(const Host& host, std::int64_t dt_ms) {
   const auto is_same = [&](const Counter& one) { return host.domains[one.place].vm == one.vm; };
-  const bool memory_is_old = seq_ % actors::ports::kInfoEvery == 0;
-  if (memory_is_old || counters_.size() != host.domains.size() ||
-      !std::ranges::all_of(counters_, is_same))
+  if (counters_.size() != host.domains.size() || !std::ranges::all_of(counters_, is_same))
     list_domains(host);
+  manage_memory(host);
   std::vector<VmSample> out;
   out.reserve(counters_.size());
   for (Counter& counter : counters_) {
@@ -122,21 +124,63 @@ std::vector<VmSample> SimAgent::vm_samples(const Host& host, std::int64_t dt_ms)
                    {.cpu = mcores(ran, dt_ms),
                     .memory = counter.memory,
                     .cpu_wait = waited > 0 ? mcores(waited, dt_ms) : Mcores{}},
-                   counter.vcpus});
+                   counter.vcpus,
+                   counter.guest});
   }
   return out;
 }
 
+// While nothing changes, the manager only follows its timers. So it may look less often, or not at
+// all.
+void SimAgent::manage_memory(const Host& host) {
+  constexpr std::int64_t kSeldomS = 5;
+  if (std::exchange(memory_changes_, host.memory_changes) != host.memory_changes) quiet_s_ = 0;
+  if (const std::int64_t quiet = quiet_s_++;
+      quiet > 0 && ((quiet > kSeldomS && quiet % kSeldomS != 0) || !manages_memory_))
+    return;
+  Kib available = model().memory - shared_.world.own_memory();
+  std::vector<actors::agent::GuestReading> guests;
+  guests.reserve(counters_.size());
+  manages_memory_ = memory_.is_active();
+  for (Counter& counter : counters_) {
+    const Vm& vm = shared_.world.vms()[counter.vm];
+    const Domain& domain = host.domains[counter.place];
+    const bool reports = executes(domain.state) && !is_part(domain.state);
+    available -= counter.memory = shared_.world.resident(counter.vm);
+    const auto& guest = guests.emplace_back(actors::agent::GuestReading{
+        counter.id, vm.model.memory, vm.memory.shown(), counter.memory,
+        reports ? vm.memory.usable() : std::nullopt, kInterval, domain.waits_for_memory});
+    manages_memory_ |= guest.actual < guest.size || guest.paused_by_agent;
+    if (!manages_memory_) counter.guest = {guest.size - guest.usable.value_or(guest.size)};
+  }
+  if (!manages_memory_ || meets(FaultKind::libvirtd_killed)) return;
+  for (const auto& action :
+       memory_.step(shared_.loop.now(), {model().memory, available, {}}, guests))
+    act(action);
+  for (Counter& counter : counters_)
+    counter.guest = memory_.report(counter.id);
+}
+
+void SimAgent::act(const actors::agent::MemoryAction& action) {
+  using enum actors::agent::MemoryAction::Kind;
+  const std::size_t vm = shared_.world.find(action.vm).value();
+  const Domain& domain = *shared_.world.domain(host_, vm);
+  const bool may_change = !domain.job && !shared_.migrator.migrating(vm) && runs_here(domain.state);
+  if (action.kind == set_size)
+    may_change ? shared_.world.set_balloon(vm, action.size) : memory_.refused(action.vm);
+  else if (action.kind != set_period && may_change)
+    shared_.world.pause_for_memory(host_, vm, action.kind == pause);
+}
+
 void SimAgent::list_domains(const Host& host) {
+  quiet_s_ = 0;
   const std::vector<Counter> before = std::exchange(counters_, {});
   counters_.reserve(host.domains.size());
   for (const Domain& domain : host.domains) {
     const Vm& vm = shared_.world.vms()[domain.vm];
     const auto known = std::ranges::lower_bound(before, vm.id, {}, &Counter::id);
-    Counter counter{.id = vm.id,
-                    .vm = domain.vm,
-                    .memory = {vm.model.memory.count * vm.model.resident_pct / 100},
-                    .vcpus = static_cast<std::int32_t>(vm.model.vcpus)};
+    Counter counter{
+        .id = vm.id, .vm = domain.vm, .vcpus = static_cast<std::int32_t>(vm.model.vcpus)};
     if (known != before.end() && known->id == vm.id) {
       counter.cpu_ns = known->cpu_ns;
       counter.wait_ns = known->wait_ns;

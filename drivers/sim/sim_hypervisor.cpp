@@ -57,6 +57,7 @@ std::string definition_of(const VmId& vm) {
 }
 
 actors::ports::VmRequirements requirements_of(const VmId& vm, const VmModel& model) {
+  using actors::ports::BalloonKind;
   return {.vm = vm,
           .name = model.name,
           .memory = model.memory,
@@ -66,7 +67,10 @@ actors::ports::VmRequirements requirements_of(const VmId& vm, const VmModel& mod
           .cpu = {},
           .page_sizes = {},
           .blockers = {},
-          .labels = model.labels};
+          .labels = model.labels,
+          .balloon = model.balloon == BalloonModel::none          ? BalloonKind::none
+                     : model.balloon == BalloonModel::autodeflate ? BalloonKind::autodeflate
+                                                                  : BalloonKind::plain};
 }
 
 SimHypervisor::SimHypervisor(reactor::Scheduler& loop, World& world, sim::Migrator& migrator,

@@ -42,6 +42,7 @@ bool SimOperator::act(const ManualAction& deed) {
   const std::size_t vm = deed.vm;
   const auto host = deed.kind == ManualActionKind::destroy_remains ? remains(vm) : home(vm);
   if (!host || !reaches(*host) || world_.domain(*host, vm)->busy) return false;
+  if (world_.domain(*host, vm)->waits_for_memory) return false;  // it would stay paused elsewhere
   const Spot at{vm, *host};
   switch (deed.kind) {
     case ManualActionKind::migrate:

@@ -22,11 +22,19 @@ Sla& Sla::operator+=(const Sla& other) {
   lacking += other.lacking;
   asked_ns += other.asked_ns;
   lacked_migrating_ns += other.lacked_migrating_ns;
+  guests += other.guests;
+  guests_short += other.guests_short;
+  shortages += other.shortages;
+  killed += other.killed;
   return *this;
 }
 
 std::optional<double> Sla::slatah_pct() const {
   return percent(lacking.count(), awake.count());
+}
+
+std::optional<double> Sla::memory_short_pct() const {
+  return percent(guests_short.count(), guests.count());
 }
 
 std::optional<double> Sla::pdm_pct() const {

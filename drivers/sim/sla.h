@@ -18,12 +18,19 @@ struct Sla {
   std::int64_t asked_ns = 0;    ///< CPU time that VMs asked for
   std::int64_t lacked_migrating_ns = 0;  ///< part of `asked_ns` that migrating VMs did not get
 
+  reactor::Duration guests{};        ///< time in which guests existed
+  reactor::Duration guests_short{};  ///< part of `guests` in which one lacked memory
+  std::int64_t shortages = 0;        ///< how often a guest began to lack memory
+  std::int64_t killed = 0;           ///< VMs that a host without memory has killed
+
   Sla& operator+=(const Sla& other);
 
   /// `lacking` as percent of `awake` ("SLATAH"). None: no host was awake.
   std::optional<double> slatah_pct() const;
   /// `lacked_migrating_ns` as percent of `asked_ns` ("PDM"). None: the VMs asked for no CPU.
   std::optional<double> pdm_pct() const;
+  /// `guests_short` as percent of `guests`.
+  std::optional<double> memory_short_pct() const;
 };
 
 }  // namespace drivers::sim

@@ -15,6 +15,8 @@ using actors::ports::ShutoffReason;
 namespace {
 
 constexpr std::int64_t kAllPct = 100;
+// libvirt.md §7. A scenario that reserves less has leaner hosts.
+constexpr Kib kQemuMemory{64 << 10}, kOwnMemory{256 << 10};
 constexpr Ucores kUcoresPerCore = 1'000'000;
 constexpr std::uint64_t kOfLoads = 1;  // branch of the random generator for the loads
 constexpr std::uint64_t kVersion4 = 0x4000, kVariant1 = std::uint64_t{1} << 63U;  // RFC 4122
@@ -34,7 +36,7 @@ std::int64_t draws(const Host& host) {
 }
 
 Ucores asks(const Domain& domain) {
-  return domain.wants * (kAllPct - domain.slow_pct) / kAllPct;
+  return domain.lacks_memory ? 0 : domain.wants * (kAllPct - domain.slow_pct) / kAllPct;
 }
 
 DomainEvent event_of(ShutoffReason how) {
@@ -56,7 +58,11 @@ VmId vm_id(std::size_t place) {
 }
 
 World::World(reactor::Scheduler& loop, const Scenario& scenario)
-    : loop_(loop), loads_end_(scenario.loads_end) {
+    : loop_(loop),
+      loads_end_(scenario.loads_end),
+      oom_killer_(scenario.oom_killer),
+      qemu_memory_(std::min(kQemuMemory, scenario.settings.vm_overhead)),
+      own_memory_(std::min(kOwnMemory, scenario.settings.memory_reserve / 2)) {
   for (const HostModel& model : scenario.hosts) {
     host_at_.emplace(model.plan.name, hosts_.size());
     hosts_.push_back({.model = model,
@@ -78,6 +84,8 @@ World::World(reactor::Scheduler& loop, const Scenario& scenario)
     hosts_[host].domains.push_back({.vm = vm, .domain_id = ++runs_});
     define(host, vm);
     follow_load(vm);
+    follow_needs(vm, 0);
+    if (hosts_[host].domains.size() == 1) stir(vm);  // the host may be too full
   }
 }
 
@@ -100,8 +108,11 @@ std::size_t World::add_vm(const VmId& id, const VmModel& model) {
 }
 
 void World::remodel(std::size_t vm, VmModel model) {
-  const bool relabeled = vms_[vm].model.labels != model.labels;
+  const bool relabeled =
+      vms_[vm].model.labels != model.labels || vms_[vm].model.balloon != model.balloon;
+  if (vms_[vm].model.memory != model.memory) vms_[vm].memory = GuestMemory{model};
   vms_[vm].model = std::move(model);
+  stir(vm);
   if (!relabeled) return;
   for (const std::size_t host : vms_[vm].on)
     announce(host, vm, DomainEvent::changed);
@@ -165,6 +176,7 @@ void World::bring_up_to_date(Host& host) {
     lacked_ns += serve(domain, ms);
   }
   totals_.sla.awake += Duration{ms};
+  totals_.sla.guests += Duration{ms} * std::ssize(host.domains);
   if (lacked_ns > 0) totals_.sla.lacking += Duration{ms};
 }
 
@@ -174,6 +186,7 @@ std::int64_t World::serve(Domain& domain, std::int64_t ms) {
   domain.wait_ns += domain.waits * ms;
   const std::int64_t lacked_ns = (domain.wants - domain.rate) * ms;
   totals_.lost_ns += lacked_ns;
+  if (domain.lacks_memory) totals_.sla.guests_short += Duration{ms};
   totals_.sla.asked_ns += domain.wants * ms;
   if (domain.job) totals_.sla.lacked_migrating_ns += lacked_ns;
   return domain.job ? 0 : lacked_ns;
@@ -185,7 +198,9 @@ void World::share(Host& host) {
   const Ucores max = host.model.cores * kUcoresPerCore;
   host.used = own;
   for (Domain& domain : host.domains) {
-    domain.wants = executes(domain.state) ? vms_[domain.vm].wants : 0;
+    domain.wants = executes(domain.state) || domain.waits_for_memory ? vms_[domain.vm].wants : 0;
+    domain.lacks_memory =
+        domain.waits_for_memory || (executes(domain.state) && vms_[domain.vm].memory.is_short());
     host.used += domain.rate = asks(domain);
   }
   if (host.used > max) host.used = own + squeeze(host, max - own);
@@ -241,11 +256,13 @@ void World::appear(std::size_t host, std::size_t vm, DomainState state) {
   hosts_[host].domains.push_back(
       {.vm = vm, .domain_id = ++runs_, .state = state, .job = true, .since = loop_.now()});
   vms_[vm].on.push_back(host);
+  stir(vm);
   share(hosts_[host]);
 }
 
 void World::begin(std::size_t host, std::size_t vm) {
   vms_[vm].lost = false;
+  vms_[vm].memory.boot(vms_[vm].model);
   if (hosts_[host].defined.contains(vm)) hosts_[host].defined.at(vm).outdated = false;
   appear(host, vm, DomainState::running);
   set_state(host, vm, DomainState::running, false);
@@ -258,6 +275,8 @@ void World::set_state(std::size_t host, std::size_t vm, DomainState state, bool 
   INVARIANT(here);
   here->state = state;
   here->job = job;
+  here->waits_for_memory &= !executes(state);
+  stir(vm);
   share(hosts_[host]);
   if (job || !runs_here(state)) return;
   for (const std::size_t other : vms_[vm].defined_on)

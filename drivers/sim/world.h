@@ -13,6 +13,7 @@
 
 #include "actors/ports/facts.h"
 #include "actors/ports/vm_snapshots.h"
+#include "drivers/sim/guest_memory.h"
 #include "drivers/sim/load_tape.h"
 #include "drivers/sim/scenario.h"
 #include "drivers/sim/sla.h"
@@ -31,15 +32,17 @@ struct Domain {
   std::size_t vm = 0;
   std::int64_t domain_id = 0;  ///< as in actors::ports::DomainStatus
   actors::ports::DomainState state = actors::ports::DomainState::running;
-  bool job = false;           ///< this domain is the source or target of a migration
-  bool busy = false;          ///< a save, snapshot, backup or block job is active
-  std::int64_t slow_pct = 0;  ///< share of the wanted CPU that it loses by waiting for pages
-  Ucores rate = 0;            ///< CPU that it gets now
-  Ucores wants = 0;           ///< Vm::wants, or 0 while the domain does not run
-  Ucores waits = 0;           ///< how much its vCPUs wait for a core now
-  std::int64_t cpu_ns = 0;    ///< CPU time of this domain; starts at 0 on a migration's target
-  std::int64_t wait_ns = 0;   ///< how long its vCPUs were ready, but had no core
-  Instant since{};            ///< when this domain began
+  bool job = false;               ///< this domain is the source or target of a migration
+  bool busy = false;              ///< a save, snapshot, backup or block job is active
+  std::int64_t slow_pct = 0;      ///< share of the wanted CPU that it loses by waiting for pages
+  Ucores rate = 0;                ///< CPU that it gets now
+  Ucores wants = 0;               ///< Vm::wants, or 0 while the domain does not run
+  Ucores waits = 0;               ///< how much its vCPUs wait for a core now
+  std::int64_t cpu_ns = 0;        ///< CPU time of this domain; starts at 0 on a migration's target
+  std::int64_t wait_ns = 0;       ///< how long its vCPUs were ready, but had no core
+  Instant since{};                ///< when this domain began
+  bool lacks_memory = false;      ///< its guest has less than it needs, and does no work
+  bool waits_for_memory = false;  ///< the agent has paused it
 };
 
 /// What libvirt keeps on a host's disk to start a VM there.
@@ -59,8 +62,9 @@ struct Host {
   Ucores moving = 0;                            ///< CPU that migrations use now
   Ucores used = 0;                              ///< CPU that the whole host uses now
   std::int64_t milliwatts = 0;                  ///< power now
-  std::int64_t energy_uj = 0;  ///< energy since the beginning, in microjoules (mW times ms)
-  Instant counted{};           ///< when all counters were last updated
+  std::int64_t energy_uj = 0;       ///< energy since the beginning, in microjoules (mW times ms)
+  Instant counted{};                ///< when all counters were last updated
+  std::int64_t memory_changes = 0;  ///< grows when the memory of one of its guests changes
 };
 
 /// In milliwatts.
@@ -90,6 +94,8 @@ struct Vm {
   bool end_forgotten = false;  ///< libvirt forgot in a host crash that the owner stopped the VM
   /// The snapshots that libvirt knows. An owner who moves the VM takes them along.
   actors::ports::VmSnapshots snapshots = actors::ports::VmSnapshots(model.has_snapshot ? 1 : 0);
+  GuestMemory memory{model};
+
   bool runs_nowhere() const { return lost || wish == Wish::off; }
 };
 
@@ -138,7 +144,15 @@ class World {
   /// The VM wants this much CPU from now on.
   void want(std::size_t vm, Ucores cpu);
 
+  /// The guest needs this much memory from now on.
+  void need(std::size_t vm, const NeedStep& step);
+  /// What the VM's QEMU uses on each host that has it, and what a host uses for itself.
+  Kib resident(std::size_t vm) const { return vms_[vm].memory.touched() + qemu_memory_; }
+  Kib own_memory() const { return own_memory_; }
+
   // What libvirtd and QEMU do.
+  void set_balloon(std::size_t vm, Kib size);
+  void pause_for_memory(std::size_t host, std::size_t vm, bool paused);
   void appear(std::size_t host, std::size_t vm, actors::ports::DomainState state);
   /// Starts the VM on this host. A VM that was lost runs again.
   void begin(std::size_t host, std::size_t vm);
@@ -180,6 +194,11 @@ class World {
   /// Divides `max` among the host's VMs. Returns the sum that they get.
   Ucores squeeze(Host& host, Ucores max);
   void follow_load(std::size_t vm);
+  // These are in world_memory.cpp.
+  void follow_needs(std::size_t vm, std::size_t step);
+  void stir(std::size_t vm);
+  void run_guests();
+  void kill_if_full(std::size_t host);
   void forget_ends(std::size_t host);
   void set_power(std::size_t host, HostPower power);
   void set_power_after(Duration delay, std::size_t host, HostPower power);
@@ -188,6 +207,9 @@ class World {
 
   reactor::Scheduler& loop_;
   const Duration loads_end_;
+  const bool oom_killer_;
+  const Kib qemu_memory_, own_memory_;
+  std::set<std::size_t> restless_;  ///< VMs whose memory may change in the next second
   std::vector<Host> hosts_;
   std::vector<Vm> vms_;
   Totals totals_;

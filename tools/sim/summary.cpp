@@ -61,7 +61,10 @@ report::Figures figures_of(const RunSummary& row) {
           {"pdm_pct", row.pdm_pct},
           {"wakes", row.wakes},
           {"useless_wakes", row.useless_wakes},
-          {"max_cycles_per_day", row.max_cycles_per_day}};
+          {"max_cycles_per_day", row.max_cycles_per_day},
+          {"vms_killed", row.vms_killed},
+          {"memory_shortages", row.memory_shortages},
+          {"memory_short_pct", row.memory_short_pct}};
 }
 
 std::string summary_json(const std::vector<RunSummary>& rows) {

@@ -1,4 +1,5 @@
 
+#include "actors/ports/memory.h"
 #include "drivers/config/rules.h"
 #include "drivers/config/table.h"
 #include "drivers/sim/scenario/overrides.h"
@@ -47,15 +48,20 @@ void read_link(Reading& in, const YAML::Node& node) {
 }
 
 void read_top(Reading& in, const YAML::Node& root) {
+  TraceFormat format = TraceFormat::memory_pct;
+  in.out.oom_killer = true;
   const Table table{{"seed", Number{&in.out.seed, Measure::count, 0, 1'000'000'000'000}},
                     {"length", time(in.out.length)},
+                    {"memory_format", config::choice_of(format)},
+                    {"base_need", Number{&in.base_need_pct, Measure::percent, 1, 100}},
                     {"baseline", config::choice_of(in.out.baseline)}};
-  in.reader.map(
-      root, {table,
-             "",
-             "",
-             {"conf", "link", "hosts", "switches", "vms", "faults", "deeds", "trace", "paper"}});
+  in.reader.map(root, {table,
+                       "",
+                       "",
+                       {"conf", "link", "hosts", "switches", "vms", "faults", "deeds", "trace",
+                        "memory_trace", "paper"}});
   if (root["trace"]) in.trace = trace_path(in, root["trace"]);
+  if (root["memory_trace"]) read_activity(in, root["memory_trace"], format);
   need(in, root, "", {"length", "link", "hosts", "vms"});
 }
 

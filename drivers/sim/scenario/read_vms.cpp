@@ -67,6 +67,13 @@ void add_all(Reading& in, const YAML::Node& node, const std::string& label, cons
     vm.name = numbered(vms.model.name, n);
     vm.on = vms.on[static_cast<std::size_t>(n) % vms.on.size()];
     give_load(vms.load, static_cast<std::size_t>(n), vm);
+    if (const auto& rows = vms.load.rows;
+        !rows.empty() && vm.needs.empty() && !in.activity.empty()) {
+      const TraceRow& row = *rows[static_cast<std::size_t>(n) % rows.size()];
+      vm.needs = needs_of(in, row, vm);
+      if (vm.needs.empty())
+        return in.reader.fault(node.Mark(), "memory_trace", "has no row '" + row.name + "'");
+    }
     if (!in.vm_names.insert(vm.name).second)
       in.reader.fault(node.Mark(), label + "name", "'" + vm.name + "' is given twice");
     in.out.vms.push_back(std::move(vm));
@@ -88,20 +95,24 @@ void read_vm(Reading& in, const YAML::Node& node, const std::string& label) {
   VmEntry vms;
   VmModel& vm = vms.model;
   vm.vcpus = 0;  // not given
-  std::int64_t megabytes = 0, intensity = 0;
+  std::int64_t megabytes = 0, intensity = 0, fill_mb_s = 50;
   const config::Table table{{"name", Text{&vm.name, bad_pattern}},
                             {"count", Number{&vms.count, Measure::count, 1, kMaxOfAGroup}},
                             {"labels", config::Names{&vm.labels}},
                             {"vcpus", Number{&vm.vcpus, Measure::count, 1, kMaxCores}},
                             {"memory", Number{&vm.memory, Measure::kibibytes, 1, kMaxKib}},
                             {"resident", Number{&vm.resident_pct, Measure::percent, 1, 100}},
+                            {"fill_mb_s", Number{&fill_mb_s, Measure::count, 1, kMaxMegabytes}},
+                            {"balloon", config::choice_of(vm.balloon)},
                             {"dirty_mb_s", Number{&megabytes, Measure::count, 0, kMaxMegabytes}},
                             {"intensity", Number{&intensity, Measure::percent, 0, 1'000}}};
-  in.reader.map(node, {table, label, "", {"on", "load"}});
+  in.reader.map(node, {table, label, "", {"on", "load", "need"}});
   need(in, node, label, {"name", "on", "load"});
   if (node["dirty_mb_s"] && node["intensity"])
     in.reader.fault(node["intensity"].Mark(), label + "intensity",
                     "says what dirty_mb_s says; give either");
+  vm.fill_bytes_s = fill_mb_s * kMegabyte;
+  vm.needs = read_needs(in, node, label);
   vm.dirty_bytes = megabytes * kMegabyte + dirty_bytes_at(intensity);
   if (node["load"]) vms.load = read_load(in, node["load"], label + "load", vm.vcpus);
   check_trace(in, node, label, vms);

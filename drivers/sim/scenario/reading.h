@@ -24,6 +24,8 @@ struct Reading {
   std::filesystem::path folder;  ///< relative paths of traces start there
   std::string trace;             ///< default trace file for loads; empty: not given
   std::map<std::pair<std::string, TraceFormat>, Trace> traces;  ///< cache of parsed files
+  Trace activity;  ///< of the memory of the VMs with a trace; may be empty
+  std::int64_t base_need_pct = 25;
 };
 
 inline constexpr std::int64_t kMegabyte = 1'000'000;
@@ -55,6 +57,11 @@ LoadPlan read_load(Reading& in, const YAML::Node& node, const std::string& label
                    std::int64_t vcpus);
 LoadPlan read_trace_load(Reading& in, const YAML::Node& node, const std::string& label,
                          std::int64_t vcpus);
+/// Reads the steps of a guest's need.
+std::vector<NeedStep> read_needs(Reading& in, const YAML::Node& node, const std::string& label);
+void read_activity(Reading& in, const YAML::Node& node, TraceFormat format);
+/// The needs of the VM with this row of a CPU trace. Empty: `in.activity` has no row of that name.
+std::vector<NeedStep> needs_of(const Reading& in, const TraceRow& cpu, const VmModel& vm);
 /// The path of a trace. A relative path in the file starts at the file's folder. A path that was
 /// set by an override is used unchanged.
 std::string trace_path(Reading& in, const YAML::Node& node);

@@ -21,7 +21,7 @@ namespace {
 struct Format {
   std::size_t heads;      ///< number of columns before the values
   std::string_view head;  ///< names of these columns
-  std::int64_t scale;     ///< from a value to per mille
+  std::int64_t scale;     ///< from a value to per mille; 0: the value is MB
   std::int64_t max;       ///< largest value
   std::string_view value;
 };
@@ -30,7 +30,12 @@ const Format& format_of(TraceFormat format) {
   static constexpr Format kPlanetlab{1, "name", 10, 100, "a whole number of percent, 0 to 100"};
   static constexpr Format kBitbrains{4, "name,cores,MHz,RAM_MB", 1, 10'000,
                                      "a whole number of tenths of a percent, 0 to 10000"};
-  return format == TraceFormat::planetlab ? kPlanetlab : kBitbrains;
+  static constexpr Format kPercent{
+      4, kBitbrains.head, 10, 200,
+      "a whole number of percent; for MB, set memory_format=memory_mb"};
+  static constexpr Format kMegabytes{4, kBitbrains.head, 0, INT32_MAX, "a whole number of MB"};
+  static constexpr std::array kAll{kPlanetlab, kBitbrains, kPercent, kMegabytes};
+  return kAll.at(static_cast<std::size_t>(format));
 }
 
 constexpr std::size_t kShown = 40;  // characters of a wrong value in an error
@@ -66,14 +71,20 @@ class LineReader {
       row.memory.count = column(3, 1, kMaxMebibytes, "RAM in MB") * kKibPerMib;
     }
     for (std::size_t i = format_.heads; i < columns_.size(); ++i)
-      row.per_mille.push_back(
-          static_cast<std::int16_t>(column(i, 0, format_.max, format_.value) * format_.scale));
+      row.per_mille.push_back(static_cast<std::int16_t>(
+          per_mille(column(i, 0, format_.max, format_.value), row.memory)));
     return row;
   }
 
   std::string wrong;
 
  private:
+  std::int64_t per_mille(std::int64_t value, actors::Kib memory) const {
+    if (format_.scale > 0) return value * format_.scale;
+    return std::min(value * kKibPerMib, memory.count) * 1'000 /
+           std::max<std::int64_t>(memory.count, 1);
+  }
+
   std::int64_t column(std::size_t place, std::int64_t min, std::int64_t max,
                       std::string_view expected) {
     const std::string_view text = columns_[place];

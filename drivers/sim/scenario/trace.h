@@ -11,12 +11,14 @@
 namespace drivers::sim {
 
 enum class TraceFormat {
-  planetlab,  ///< name,v0,v1,...: percent of the VM's CPU
-  bitbrains   ///< name,cores,MHz,RAM_MB,v0,v1,...: tenths of a percent of all its cores
+  planetlab,   ///< name,v0,v1,...: percent of the VM's CPU
+  bitbrains,   ///< name,cores,MHz,RAM_MB,v0,v1,...: tenths of a percent of all its cores
+  memory_pct,  ///< the same columns, with percent of its memory
+  memory_mb    ///< the same, with MB
 };
 constexpr auto names(TraceFormat) {
   using namespace std::string_view_literals;
-  return std::array{"planetlab"sv, "bitbrains"sv};
+  return std::array{"planetlab"sv, "bitbrains"sv, "memory_pct"sv, "memory_mb"sv};
 }
 
 struct TraceRow {

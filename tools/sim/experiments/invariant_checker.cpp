@@ -227,7 +227,11 @@ void InvariantChecker::check_vm(std::size_t vm) {
       known.on, [&](std::size_t host) { return executes(world.domain(host, vm)->state); });
   if (running > 0 && known.wish == Wish::off)
     broke("runs, though its owner ended it", known.model.name);
-  const bool none_may = known.lost || known.wish != Wish::runs || models_.migrator().migrating(vm);
+  const auto waits_for_memory = [&](std::size_t host) {
+    return world.domain(host, vm)->waits_for_memory;
+  };
+  const bool none_may = known.lost || std::ranges::any_of(known.on, waits_for_memory) ||
+                        known.wish != Wish::runs || models_.migrator().migrating(vm);
   if (running > 1 || (running == 0 && !none_may))
     broke("runs " + std::to_string(running) + " times", known.model.name);
 }

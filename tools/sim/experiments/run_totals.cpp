@@ -103,6 +103,9 @@ RunSummary RunTotals::summary() const {
   sla += {.asked_ns = missed_ns_, .lacked_migrating_ns = missed_ns_};
   out.slatah_pct = sla.slatah_pct();
   out.pdm_pct = sla.pdm_pct();
+  out.vms_killed = sla_.killed;
+  out.memory_shortages = sla_.shortages;
+  out.memory_short_pct = sla_.memory_short_pct();
   out.migrations = completed_;
   out.hosts_on_milli = seconds_ > 0 ? hosts_on_ * kMilli / seconds_ : 0;
   out.wakes = wakes_;

@@ -1,0 +1,51 @@
+#include <algorithm>
+
+#include "drivers/sim/scenario/reading.h"
+
+namespace drivers::sim {
+
+std::vector<NeedStep> read_needs(Reading& in, const YAML::Node& node, const std::string& label) {
+  std::vector<NeedStep> out;
+  each(in, node, "need", [&](const YAML::Node& item, const std::string& place) {
+    NeedStep step;
+    const config::Table table{
+        {"at", time(step.at)},
+        {"memory", config::Number{&step.need, config::Measure::kibibytes, 1, kMaxKib}},
+        {"reboot", config::Flag{&step.reboots}}};
+    in.reader.map(item, {table, label + place, "", {}});
+    need(in, item, label + place, {"at", "memory"});
+    if (!out.empty() && step.at <= out.back().at)
+      in.reader.fault(item.Mark(), label + "need", "has steps out of order");
+    out.push_back(step);
+  });
+  return out;
+}
+
+void read_activity(Reading& in, const YAML::Node& node, TraceFormat format) {
+  const std::string path = trace_path(in, node);
+  const auto text = read_packed(path);
+  auto trace = text.ok() ? read_trace(text.value(), format, path) : text.error();
+  if (!trace.ok()) return in.reader.fault(node.Mark(), "memory_trace", trace.error().detail);
+  in.activity = std::move(trace).value();
+}
+
+// A trace has the memory that a guest has used in some minutes. We assume that none of it is cache,
+// that the guest keeps it for an hour, and that it comes on top of a base.
+std::vector<NeedStep> needs_of(const Reading& in, const TraceRow& cpu, const VmModel& vm) {
+  constexpr std::int64_t kMaxPerMille = 950;
+  const auto row = std::ranges::find(in.activity, cpu.name, &TraceRow::name);
+  if (row == in.activity.end()) return {};
+  const Duration every = std::get<LoadTrace>(vm.load).every;
+  const auto first = row->per_mille.begin();
+  std::vector<NeedStep> out;
+  for (std::int64_t i = 0; i < std::ssize(row->per_mille); ++i) {
+    const std::int64_t active = *std::max_element(
+        first + std::max<std::int64_t>(i - std::chrono::hours{1} / every, 0), first + i + 1);
+    const actors::Kib need =
+        vm.memory * std::min(in.base_need_pct * 10 + active, kMaxPerMille) / 1'000;
+    if (out.empty() || out.back().need != need) out.push_back({every * i, need});
+  }
+  return out;
+}
+
+}  // namespace drivers::sim
