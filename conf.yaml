@@ -26,6 +26,9 @@ migration:
   # precopy is safer, but may not finish for busy VMs.
   mode: postcopy
 
+memory:
+  reclaim: true                   # take file cache from guests, so that more hosts can sleep
+
 power:
   failover_hosts: 1               # enough memory stays awake for the VMs of one failed host
 

@@ -222,9 +222,7 @@ struct Settings {
   std::int64_t admission_max_cpu_pct = 85;
   Kib memory_reserve{512LL * 1024};
   Kib vm_overhead{};  ///< what QEMU needs beside the memory of a VM, unless the reserve covers it
-  /// Limits the summed maximum memory of a host's VMs, in percent of the host's memory. Above 100,
-  /// the memory that the VMs really use must also fit.
-  std::int64_t memory_overcommit_pct = 100;
+  bool reclaim = false;  ///< memory.reclaim
   Duration ticket_timeout{60'000};
   Duration snapshot_every{300'000};
   Duration startup_timeout{20'000};  ///< how long a new controller waits for missing hosts
@@ -253,7 +251,7 @@ struct Settings {
     archive("return_threshold_pct", self.return_threshold_pct)("hold_manual_ms", self.hold_manual);
     archive("tickets", self.tickets)("admission_max_cpu_pct", self.admission_max_cpu_pct);
     archive("memory_reserve_kib", self.memory_reserve)("vm_overhead_kib", self.vm_overhead);
-    archive("memory_overcommit_pct", self.memory_overcommit_pct);
+    archive("reclaim", self.reclaim);
     archive("ticket_timeout_ms", self.ticket_timeout)("startup_timeout_ms", self.startup_timeout);
     archive("libvirt_uri", self.libvirt_uri)("snapshot_every_ms", self.snapshot_every);
     archive("dry_run", self.dry_run)("migration", self.migration)("power", self.power);
@@ -271,5 +269,10 @@ ports::MigrationMode usual_mode(const Settings& settings,
 /// what kind of URI it is; `address` comes from the host's agent.
 std::string libvirt_uri(const Settings& settings, const HostConfig& config,
                         const std::string& address);
+
+/// Another manager counts the memory of its VMs itself.
+inline bool may_reclaim(const Settings& settings) {
+  return settings.policy != "paper2011" && !settings.manager;
+}
 
 }  // namespace actors

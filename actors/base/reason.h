@@ -18,7 +18,7 @@ enum class Motive {
   asked,       ///< an operator moves it
   overload,    ///< its host has too little CPU for all its VMs
   idle,        ///< the VM's load is low, so it asks to leave its host
-  evacuation,  ///< it leaves for a maintenance, for a rule, or to make room for a start
+  evacuation,  ///< it leaves for a maintenance, for a rule, or because memory is short
   drain,       ///< its host is emptied, so that it can sleep
   exchange,    ///< it makes room for a busier VM, whose host may be its target
   rebalance,   ///< its host is likely to have too little CPU soon

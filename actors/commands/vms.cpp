@@ -71,7 +71,7 @@ void count_new_vms(const Pool& pool, ClusterView& cluster) {
     if (one.memory == Kib{} || pool.vms.contains(vm) || host == pool.hosts.end()) continue;
     HostView* view = cluster.find(host->second);
     if (!view || host->second.starts.contains(vm) || !counted.insert(vm).second) continue;
-    view->memory = view->memory + pool.min_memory(one.memory) + pool.settings.vm_overhead;
+    view->memory = view->memory + one.memory + pool.settings.vm_overhead;
     ++view->vms;
   }
 }
@@ -90,7 +90,7 @@ Result<HostId> host_for(const Pool& pool, const ports::VmRequirements& vm, const
   }
   if (auto unknown = unknown_host(pool, {wanted})) return *std::move(unknown);
   const Host& host = pool.hosts.at(wanted);
-  if (host.actor.info() && pool.min_memory(vm.memory) > host.terms.admission.max.memory)
+  if (host.actor.info() && vm.memory > host.terms.admission.max.memory)
     return refusal(wanted.text + " has too little memory for this VM, even without other VMs");
   return allowed_target(
       {.pool = pool, .target = host, .vm = vm.vm, .asker = Asker::planner, .new_vm = &vm});

@@ -144,7 +144,8 @@ bool LoadHistory::is_valid() const {
   };
   return recent_.size() <= kRecentSlots && half_hours_.size() <= kMaxHalfHours &&
          within(slot_, INT32_MAX) && within(usual_ucores_, kMaxMcores * kUcoresPerMcore) &&
-         within(variance_, kMaxMcores * kMaxMcores) && within(rise_.count, kMaxMcores);
+         within(variance_, kMaxMcores * kMaxMcores) && within(rise_.count, kMaxMcores) &&
+         needs_.is_valid();
 }
 
 }  // namespace actors

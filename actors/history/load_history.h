@@ -8,6 +8,7 @@
 #include <string>
 
 #include "actors/base/fields.h"
+#include "actors/history/need_history.h"
 
 namespace actors {
 
@@ -34,6 +35,9 @@ class LoadHistory {
  public:
   /// Records the average load in a slot. Slots that were left out count as idle.
   void add(std::int64_t slot, Mcores load);
+  /// Records the guest's highest need for memory in that slot.
+  void add_need(Kib need, Kib size) { needs_.add(slot_ / (kSlotsOfHour / 2), need, size); }
+  const NeedHistory& needs() const { return needs_; }
   Outlook outlook() const;
 
   std::int64_t last_slot() const { return slot_; }
@@ -52,7 +56,7 @@ class LoadHistory {
   static void fields(auto& archive, auto& self) {
     archive("slot", self.slot_)("recent", self.recent_)("half_hours", self.half_hours_);
     archive("usual_ucores", self.usual_ucores_);
-    archive("variance", self.variance_)("rise", self.rise_);
+    archive("variance", self.variance_)("rise", self.rise_)("needs", self.needs_);
   }
 
  private:
@@ -67,6 +71,7 @@ class LoadHistory {
   std::int64_t usual_ucores_ = 0;  ///< millionths of a core
   std::int64_t variance_ = 0;
   Mcores rise_;
+  NeedHistory needs_;
 };
 
 }  // namespace actors

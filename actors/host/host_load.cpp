@@ -61,6 +61,7 @@ bool HostLoad::take(Instant now, const ports::HostSample& sample, const Settings
   revision_ = sample.revision;
   latest_ = sample.use.cpu;
   memory_ = sample.use.memory;
+  pressure_ = sample.pressure;
   io_ = sample.use.io;
   while (!slots_.empty() && slots_.front().t <= sample.t - settings.window)
     drop_oldest();
@@ -100,10 +101,15 @@ void HostLoad::take_vms(const ports::HostSample& sample) {
   }
   const std::vector<ports::VmSample>& vms = sorted.empty() ? sample.vms : sorted;
   slots_.back().vms.resize(vms.size());
+  balloons_ = {};
   for (std::size_t i = 0; i < vms.size(); ++i) {
     VmLoad& load = vms_[i];
     load.latest = slots_.back().vms[i] = vms[i].use.cpu;
     load.memory = vms[i].use.memory;
+    load.guest = vms[i].guest;
+    need_rose_ |= load.guest.need > load.peak_need;
+    load.peak_need = std::max(load.peak_need, load.guest.need);
+    balloons_ = std::min(balloons_ + load.guest.balloon, {kMaxAmount});
     load.io = vms[i].use.io;
     load.window.add(sample.dt, load.latest);
     load.lack = saturated_ ? std::min(vms[i].use.cpu_wait, {load.latest.count / 4}) : Mcores{};
@@ -184,15 +190,30 @@ Kib HostLoad::memory(const VmId& vm) const {
   return load ? load->memory : Kib{};
 }
 
-Kib HostLoad::memory(const std::vector<VmId>& sorted) const {
+Kib HostLoad::memory_and_balloons(const std::vector<VmId>& sorted) const {
   Kib sum;
   auto load = vms_.begin();
   for (const VmId& vm : sorted) {
     while (load != vms_.end() && load->vm < vm)
       ++load;
-    if (load != vms_.end() && load->vm == vm) sum = sum + load->memory;
+    if (load != vms_.end() && load->vm == vm) sum += load->memory + load->guest.balloon;
   }
   return sum;
+}
+
+ports::GuestMemory HostLoad::guest(const VmId& vm) const {
+  const VmLoad* load = find(vm);
+  return load ? load->guest : ports::GuestMemory{};
+}
+
+Kib HostLoad::peak_need(const VmId& vm) const {
+  const VmLoad* load = find(vm);
+  return load ? load->peak_need : Kib{};
+}
+
+Kib HostLoad::take_peak_need(const VmId& vm) {
+  VmLoad* load = edit(vm);
+  return load ? std::exchange(load->peak_need, load->guest.need) : Kib{};
 }
 
 // A moving average over about the window's length. It needs no second list of samples.

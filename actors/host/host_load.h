@@ -5,6 +5,8 @@
 // Source: design.md §1, §5 "Time"; bench.md (predicted slot).
 #pragma once
 
+#include <utility>
+
 #include "actors/history/load_history.h"
 #include "actors/ports/facts.h"
 #include "actors/settings.h"
@@ -72,10 +74,20 @@ class HostLoad {
   /// Memory in use in the last sample, by the whole host or by some VMs.
   Kib memory() const { return memory_; }
   Kib memory(const VmId& vm) const;
-  Kib memory(const std::vector<VmId>& sorted) const;
+  Kib memory_and_balloons(const std::vector<VmId>& sorted) const;
   /// What everything except the VMs uses. It is the lower value of the last two samples, because
   /// one sample can still count the memory of a VM that has just left.
   Kib memory_of_programs() const { return programs_.value_or(Kib{}); }
+  ports::MemoryPressure pressure() const { return pressure_; }
+  ports::GuestMemory guest(const VmId& vm) const;
+  /// What nemuri has taken from all guests together.
+  Kib balloons() const { return balloons_; }
+  /// The guest's highest need since the last take_peak_need().
+  Kib peak_need(const VmId& vm) const;
+  Kib take_peak_need(const VmId& vm);
+  /// True if a guest's peak has risen since the last call.
+  bool take_need_rose() { return std::exchange(need_rose_, false); }
+
   /// Whether the last sample names a VM.
   bool names(const VmId& vm) const { return find(vm) != nullptr; }
 
@@ -94,7 +106,8 @@ class HostLoad {
     Window::fields(archive, self.window_);
     archive("slots", self.slots_)("latest", self.latest_)("vms", self.vms_);
     archive("demand", self.demand_)("saturated", self.saturated_);
-    archive("memory_kib", self.memory_)("programs_kib", self.programs_);
+    archive("memory_kib", self.memory_)("programs_kib", self.programs_)("pressure", self.pressure_);
+    archive("balloons_kib", self.balloons_)("need_rose", self.need_rose_);
   }
 
  private:
@@ -132,6 +145,8 @@ class HostLoad {
     Window slot{};  ///< see end_slot()
     Mcores lack{};
     Outlook outlook{};
+    ports::GuestMemory guest{};
+    Kib peak_need{};
     std::int64_t wait_ucores = 0;  ///< see cpu_wait()
     ports::Io io{};
 
@@ -141,6 +156,8 @@ class HostLoad {
       archive("vm", self.vm)("latest", self.latest)("memory_kib", self.memory);
       Window::fields(archive, self.window);
       archive("slot", self.slot)("lack", self.lack)("outlook", self.outlook);
+      ports::GuestMemory::fields(archive, self.guest);
+      archive("peak_need_kib", self.peak_need);
     }
   };
 
@@ -161,7 +178,9 @@ class HostLoad {
   Mcores latest_;
   CpuDemand demand_;
   bool saturated_ = false;  ///< in the last sample, the host used nearly all its CPU
-  Kib memory_;
+  Kib memory_, balloons_;
+  ports::MemoryPressure pressure_{};
+  bool need_rose_ = false;
   ports::Io io_;
   std::optional<Kib> programs_;
   std::vector<VmLoad> vms_;

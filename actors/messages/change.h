@@ -46,6 +46,7 @@ enum class AlertKind {
   migrations_failing,
   in_use,
   misconfigured,
+  out_of_memory,
   damaged,  ///< this and `down` are sent before a controller leads, so no journal has them
   down
 };
@@ -66,6 +67,7 @@ constexpr auto names(AlertKind) {
                     "migrations_failing"sv,
                     "in_use"sv,
                     "misconfigured"sv,
+                    "out_of_memory"sv,
                     "damaged"sv,
                     "down"sv};
 }

@@ -91,8 +91,9 @@ struct Counted {
 struct EndDisconnected {
   End end;
 };
+struct RunsShort {};  ///< the guest needs its balloon back
 using MigrationEvent =
-    std::variant<Begin, DefinitionSaved, CallEnded, ResumeAsked, ResumeEnded, CloseSent,
+    std::variant<RunsShort, Begin, DefinitionSaved, CallEnded, ResumeAsked, ResumeEnded, CloseSent,
                  CloseAnswered, Destroyed, ActFailed, EventReceived, Polled, Searched,
                  StartedElsewhere, Counted, EndDisconnected, reactor::Tick>;
 

@@ -51,6 +51,8 @@ void Migration::step(phase::Copying& copying, Context& context) {
   if (evidence_.switched())
     return enter(phase::Postcopy{}, progress(plan_, evidence_, context.event), context);
   const MigrationMode mode = found_ == Found::begun ? plan_.mode : context.settings.mode;
+  if (context.get<RunsShort>() && !is_switched(plan_.mode) && !copying.act_again_at && !aborted_)
+    abort("its guest needs more memory at once", context);
   if (context.get<Tick>()) keep_to_limit(copying, mode, context);
   if (!context.polled || call_ == Call::running || !evidence_.source.job) return;
   const bool slow = mode == MigrationMode::postcopy && copying.switches < kSwitches;

@@ -4,6 +4,7 @@
 
 #include "actors/pool/blockers.h"
 #include "actors/pool/inhibited.h"
+#include "actors/pool/memory.h"
 
 namespace actors {
 
@@ -60,9 +61,11 @@ std::int64_t HostView::fullness(const Load& need) const {
 HostView ClusterView::read(const Host& host) const {
   const HostActor& actor = host.actor;
   const bool awake = actor.state() == HostState::awake;
+  const Kib memory = pool_.memory_of(host);
   return {.host = &host,
           .cpu = awake ? host.load.demand() : CpuDemand{},
-          .memory = pool_.memory_of(host),
+          .memory = memory,
+          .unclaimed = memory_for_vms(pool_, host) - memory - host.use.reclaimable,
           .max = host.terms.admission.max,
           .capacity = pool_.capacity(host),
           .watts = watts_of(host),
@@ -127,6 +130,7 @@ VmView& ClusterView::vm(const VmId& id) {
                           .history = pool_.history.find(id),
                           .cpu = awake ? host->load.demand(id) : CpuDemand{},
                           .memory = pool_.memory_of(id),
+                          .full_memory = known.max_memory + pool_.settings.vm_overhead,
                           .migration_takes = pool_.speed.time_for(pool_.memory_to_copy(id)),
                           .movable = awake && !known.actor.fixed(now_) && !why_pinned(pool_, id) &&
                                      !keeps_in_place(pool_, id, Motive::overload),
@@ -176,6 +180,7 @@ std::optional<Reason> ClusterView::why_not(const VmView& vm, const HostView& to,
 void ClusterView::count(const VmView& vm, HostView& host, std::int64_t times) {
   host.cpu.add(vm.cpu, times);
   host.memory.count += vm.memory.count * times;
+  host.unclaimed -= vm.full_memory * times;
   host.vms += times;
   if (vm.from && vm.from != &host) host.free_tickets -= times;
   const auto sum = host_series_.find(&host);
@@ -224,11 +229,11 @@ std::vector<Move> ClusterView::moves() const {
 
 // `vm` is null for a VM that does not exist yet. To wait for a ticket is cheaper than a wake. A
 // host that refuses to sleep is always awake, and would collect VMs.
-HostView* ClusterView::best(const CpuDemand& cpu, Kib memory, const VmActor* vm,
+HostView* ClusterView::best(const CpuDemand& cpu, Kib memory, Kib full_memory, const VmActor* vm,
                             const auto& may_go_to) {
   const Load need{cpu.now, memory};
   HostView* best = nullptr;
-  std::tuple<bool, bool, bool, bool, ReadyRank, bool, Milliwatts, std::int64_t, std::int64_t>
+  std::tuple<bool, bool, bool, bool, ReadyRank, bool, bool, Milliwatts, std::int64_t, std::int64_t>
       lowest;
   for (HostView& host : hosts()) {
     if (!host.usable || !host.fits(need)) continue;
@@ -239,6 +244,7 @@ HostView* ClusterView::best(const CpuDemand& cpu, Kib memory, const VmActor* vm,
                                 !used,
                                 host.refused_sleep,
                                 host.rank,
+                                full_memory > host.unclaimed,
                                 !host.has_ticket(),
                                 used ? Milliwatts{} : host.watts.idle,
                                 rotate ? host.host->actor.record().sleeps() : 0,
@@ -253,12 +259,13 @@ HostView* ClusterView::best(const CpuDemand& cpu, Kib memory, const VmActor* vm,
 HostView* ClusterView::place(VmView& vm, Partners partners) {
   const VmViews group = group_of(vm);
   CpuDemand cpu;
-  Kib memory;
+  Kib memory, full_memory;
   for (const VmView* each : group) {
     cpu.add(each->cpu);
-    memory = memory + each->memory;
+    memory += each->memory;
+    full_memory += each->full_memory;
   }
-  return best(cpu, memory, &vm.vm->actor, [&](const HostView& host) {
+  return best(cpu, memory, full_memory, &vm.vm->actor, [&](const HostView& host) {
     const auto& max = host.host->terms.admission.vms;
     if (group.size() > 1 && cpu.now > host.max.cpu) return false;  // even if the host is empty
     return (!max || host.vms < *max) && !why_not(vm, host, partners);
@@ -272,11 +279,10 @@ HostView* ClusterView::place(const ports::VmRequirements& vm) {
     return (!max || host.vms < *max) &&
            !actors::why_not({pool_, *host.host, vm.vm, {}, Asker::planner, nullptr, &vm});
   };
-  const Kib memory = pool_.min_memory(vm.memory);
   CpuDemand core;
   core.now = core.usual = {1'000};
-  HostView* with_core = best(core, memory, nullptr, may_go_to);
-  return with_core ? with_core : best({}, memory, nullptr, may_go_to);
+  HostView* with_core = best(core, vm.memory, vm.memory, nullptr, may_go_to);
+  return with_core ? with_core : best({}, vm.memory, vm.memory, nullptr, may_go_to);
 }
 
 // Assumes that the fullest hosts fail, and that each empty host is as small as the smallest.

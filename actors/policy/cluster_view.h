@@ -24,6 +24,8 @@ struct HostView {
   const Host* host = nullptr;
   CpuDemand cpu;  ///< of its VMs, and its own use
   Kib memory;
+  /// What is left if each guest has all its memory. Below 0, the host needs balloons.
+  Kib unclaimed;
   Load max;  ///< what it admits
   Mcores capacity;
   HostWatts watts;
@@ -46,7 +48,7 @@ struct VmView {
   const Vm* vm = nullptr;
   const LoadHistory* history = nullptr;  ///< null: it has none yet
   CpuDemand cpu;
-  Kib memory;
+  Kib memory, full_memory;  ///< with its reservation, and with its maximum
   Duration migration_takes{};
   bool movable = false;  ///< a policy may move it now
   /// Its host before this plan, and after the moves so far. Null: conf.yaml no longer has it.
@@ -123,7 +125,8 @@ class ClusterView {
   void send_ahead(const VmId& id, const HostId& target);
   void put(VmView& vm, HostView* to);
   void count(const VmView& vm, HostView& host, std::int64_t times);
-  HostView* best(const CpuDemand& cpu, Kib memory, const VmActor* vm, const auto& may_go_to);
+  HostView* best(const CpuDemand& cpu, Kib memory, Kib full_memory, const VmActor* vm,
+                 const auto& may_go_to);
 
   reactor::Instant now_;
   const Pool& pool_;

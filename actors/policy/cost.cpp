@@ -115,19 +115,11 @@ Milliwatts CostModel::estimate(const HostView& host, const CpuDemand& cpu) const
   return smooth(host, cpu).rate();
 }
 
-// If a host may have to swap, that costs as much as one lacking core, plus one for each GiB too
-// much.
 Cost CostModel::of(const HostView& host, std::span<VmView* const> vms, std::int64_t times) const {
   CpuDemand cpu = host.cpu;
-  std::int64_t excess_kib = host.memory.count - host.max.memory.count;
-  for (const VmView* vm : vms) {
+  for (const VmView* vm : vms)
     cpu.add(vm->cpu, times);
-    excess_kib += vm->memory.count * times;
-  }
   Cost out = smooth(host, cpu);
-  if (excess_kib > 0 && shortage_ != Shortage::expected &&
-      cluster_.pool().short_of_memory(*host.host))
-    out.shortage += price(1'000 + excess_kib / 1'024);
   if (shortage_ == Shortage::present || cpu.peak <= overload_limit(host)) return out;
   Series sum = cluster_.series(host);
   for (const VmView* vm : vms) {

@@ -4,6 +4,7 @@
 
 #include "actors/base/text.h"
 #include "actors/policy/consolidation.h"
+#include "actors/policy/memory_moves.h"
 #include "actors/policy/reserve.h"
 #include "actors/pool/blockers.h"
 
@@ -18,8 +19,7 @@ bool is_overloaded(const Pool& pool, const Host& host) {
   const std::int64_t all = pool.capacity(host).count;
   const bool busy = host.load.latest().count * 100 >= all * pool.settings.pack_overload_now_pct &&
                     pool.load_pct(host).value_or(0) >= pool.settings.pack_overload_average_pct;
-  return (busy || pool.short_of_memory(host)) && host.position &&
-         host.actor.state() == HostState::awake &&
+  return busy && host.position && host.actor.state() == HostState::awake &&
          (host.use.residents.size() > 1 ||
           host.load.demand().lack.count * 100 > all * tuning::kLoneVmLackPct);
 }
@@ -32,11 +32,6 @@ Reason figures(ReasonCode code, const Pool& pool, const Host& host) {
 }
 
 Reason why_it_leaves(const Pool& pool, const Host& host, const VmId& vm) {
-  if (pool.short_of_memory(host))
-    return {.code = ReasonCode::memory_short,
-            .values = {host.actor.info()->memory.count - host.load.memory().count,
-                       pool.settings.memory_reserve.count, host.load.memory(vm).count},
-            .about = host.name().text};
   Reason why = figures(ReasonCode::host_overloaded, pool, host);
   why.values.push_back(host.load.latest(vm).count);
   return why;
@@ -46,18 +41,14 @@ Reason why_none_left(ClusterView& cluster, const HostView& host) {
   constexpr Mcores kIdle{20};
   const Pool& pool = cluster.pool();
   VmViews vms = cluster.vms_on(host);
-  std::erase_if(vms, [&](const VmView* vm) {
-    return !vm->movable || (vm->cpu.now <= kIdle && !pool.short_of_memory(*host.host));
-  });
+  std::erase_if(vms, [&](const VmView* vm) { return !vm->movable || vm->cpu.now <= kIdle; });
   if (vms.empty()) return figures(ReasonCode::no_vm_may_leave, pool, *host.host);
   return why_must_stay(pool, vms.front()->id)
       .value_or(figures(ReasonCode::no_host_free, pool, *host.host));
 }
 
 bool is_too_full(ClusterView& cluster, const HostView& host) {
-  return host.cpu.now.count * 100 >=
-             host.capacity.count * cluster.settings().pack_overload_now_pct ||
-         (host.memory > host.max.memory && cluster.pool().short_of_memory(*host.host));
+  return host.cpu.now.count * 100 >= host.capacity.count * cluster.settings().pack_overload_now_pct;
 }
 
 bool waits_for_a_boot(const VmViews& vms) {
@@ -223,6 +214,9 @@ void Pack::review(ClusterView& cluster, Plan& plan) {
   if (cluster.steps() > 0 || waits_for_history(cluster, *began_)) return;
   Consolidation consolidation{cluster, *began_, headroom_};
   plan.drains = consolidation.run(next_drain_);
+  const bool could_end = cluster.steps() == 0 && could_end_balloons(cluster);
+  roomy_since_ = could_end ? std::optional{roomy_since_.value_or(now)} : std::nullopt;
+  if (could_end && now >= *roomy_since_ + tuning::kSpreadMemoryAfter) spread_memory(cluster);
   const auto moves = static_cast<std::int64_t>(cluster.steps());
   review_at_ = moves > 0
                    ? now + std::min(moves * tuning::kSettleTimePerMove, tuning::kMaxSettleTime)

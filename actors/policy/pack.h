@@ -19,6 +19,7 @@ class Pack final : public Policy {
   static void fields(auto& archive, auto& self) {
     archive("stuck", self.stuck_)("review_at", self.review_at_)("began", self.began_);
     archive("next_drain", self.next_drain_)("growth", self.growth_)("headroom", self.headroom_);
+    archive("roomy_since", self.roomy_since_);
   }
 
  private:
@@ -38,6 +39,7 @@ class Pack final : public Policy {
   std::map<HostId, Stuck> stuck_;
   reactor::Instant review_at_{};  ///< when the whole pool is looked at again
   std::optional<reactor::Instant> began_;
+  std::optional<reactor::Instant> roomy_since_;  ///< see could_end_balloons()
   std::int64_t next_drain_ = 0;  ///< hosts take turns, because a review tries only a few
   Growth growth_;
   Mcores headroom_;  ///< CPU that stays free on awake hosts, because the others wake slowly

@@ -48,7 +48,8 @@ std::vector<Packer::Group> Packer::groups_on(const HostView& host, Motive motive
     if (!std::ranges::all_of(group.vms, may_move)) continue;
     for (const VmView* each : group.vms) {
       group.cpu.add(each->cpu);
-      group.memory = group.memory + each->memory;
+      group.memory += each->memory;
+      group.full_memory += each->full_memory;
       if (each->host == each->from) group.migrations += model_.migration(*each);
     }
     out.push_back(std::move(group));
@@ -96,6 +97,7 @@ std::optional<Packer::Target> Packer::best_of(const std::vector<HostView*>& host
   const auto rank_of = [&](const HostView& host, Milliwatts cost) {
     const Milliwatts delay =
         urgent && (!host.awake || !host.has_ticket()) ? tuning::kDelayPenalty : Milliwatts{};
+    if (group.full_memory > host.unclaimed) cost += tuning::kBalloonPenalty;
     return Rank{is_doubtful(group, host), (cost + delay).count / tuning::kCostStep.count,
                 -host.fullness(need)};
   };

@@ -51,7 +51,7 @@ class Packer {
   struct Group {
     VmViews vms;
     CpuDemand cpu{};
-    Kib memory{};
+    Kib memory{}, full_memory{};
     Millijoules migrations{};  ///< 0 for VMs that this plan moves anyway
     HostView& host() const { return *vms.front()->host; }
   };

@@ -5,6 +5,7 @@
 
 #include "actors/policy/pack.h"
 #include "actors/policy/paper2011.h"
+#include "actors/pool/memory.h"
 
 namespace actors {
 
@@ -34,13 +35,12 @@ std::vector<std::string_view> policy_names() {
 
 Terms Policy::terms(const Pool& pool, const Host& host) const {
   const Settings& settings = pool.settings;
-  const Kib ram = host.actor.info() ? host.actor.info()->memory : Kib{};
   return {.stay = {.hold = settings.hold_default},
           .admission = {
               .tickets = settings.tickets,
               .queue_limit = 1'000,
               .max = {Mcores{pool.capacity(host).count * settings.admission_max_cpu_pct / 100},
-                      Kib{std::max(ram.count - settings.memory_reserve.count, std::int64_t{0})}},
+                      memory_to_admit(pool, host)},
               .ticket_timeout = settings.ticket_timeout}};
 }
 
@@ -67,7 +67,7 @@ std::vector<Stay> needless_moves(const ClusterView& cluster, std::int64_t limit_
     if (vm.motive() != Motive::overload) continue;
     const Host& source = pool.hosts.at(vm.host());
     const auto pct = pool.load_pct(source);
-    if (pct && *pct < limit_pct && !pool.short_of_memory(source))
+    if (pct && *pct < limit_pct)
       out.push_back(
           {id,
            {.code = ReasonCode::load_fell, .values = {*pct, limit_pct}, .about = vm.host().text}});

@@ -150,7 +150,7 @@ class Assessor {
   // A definition needs no free memory, and is not worth a wake.
   const HostView* awake_host_for(const ports::VmRequirements& vm) {
     for (const HostView& view : cluster_.hosts())
-      if (view.awake && view.usable && pool_.min_memory(vm.memory) <= view.max.memory &&
+      if (view.awake && view.usable && vm.memory <= view.max.memory &&
           !why_not({pool_, *view.host, vm.vm, {}, Asker::planner, nullptr, &vm}))
         return &view;
     return nullptr;
@@ -166,7 +166,7 @@ class Assessor {
       const auto* needs = step.action == RepairAction::create ? needs_of(one) : nullptr;
       HostView* view = needs ? view_of(step.host) : nullptr;
       if (!view) continue;
-      view->memory = view->memory + pool_.min_memory(needs->memory);
+      view->memory = view->memory + needs->memory;
       ++view->vms;
     }
   }

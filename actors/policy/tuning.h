@@ -82,6 +82,14 @@ inline constexpr std::int64_t kSmallerByVms = 2;  // huge_vm
 /// emptied.
 inline constexpr Milliwatts kCostStep{1'000};  // planetlab_equal
 
+// ---- Balloons.
+
+/// A VM prefers a host on which all guests keep their memory, unless that costs so much more.
+inline constexpr Milliwatts kBalloonPenalty{5'000};
+/// Hosts that stay on for another reason take VMs from hosts with balloons after this time. A host
+/// that has woken for a peak sleeps again before that.
+inline constexpr Duration kSpreadMemoryAfter = 3h;
+
 // ---- Reviews of the whole pool. After a start, their interval grows with the controller's age.
 
 inline constexpr Duration kMinReviewInterval = 2s;           // planetlab_equal

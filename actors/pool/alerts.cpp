@@ -93,7 +93,10 @@ void Alerts::dropped(const HostId& host) {
 void Alerts::watch(Instant now, const Host& host, bool leads) {
   const HostActor& actor = host.actor;
   const bool silent = actor.state() == HostState::unreachable && leads;
-  if (!silent && !actor.in_maintenance() && open_.empty()) return;
+  const bool exhausted =
+      actor.answers() && host.load.pressure() == ports::MemoryPressure::exhausted;
+  const bool stays_short = host.said && host.said->code == memory_stays_short;
+  if (!silent && !exhausted && !stays_short && !actor.in_maintenance() && open_.empty()) return;
   const std::string& name = host.name().text;
   const std::int64_t residents = std::ssize(host.use.residents);
   const std::int64_t vms = std::max(residents, actor.info() ? std::ssize(actor.info()->vms) : 0);
@@ -112,6 +115,12 @@ void Alerts::watch(Instant now, const Host& host, bool leads) {
                       kNoVmLeaves);
   else
     over(AlertKind::maintenance_stuck, residents > 0 ? "its maintenance has ended" : "it is empty");
+  if (exhausted)
+    raise_if_it_lasts(AlertKind::out_of_memory, {memory_exhausted, {}, name}, now, {});
+  else if (stays_short)
+    raise_if_it_lasts(AlertKind::out_of_memory, {memory_stays_short, {}, name}, now, kPeerIsLate);
+  else
+    over(AlertKind::out_of_memory, "its VMs fit, or leave");
 }
 
 void Alerts::watch_inhibitors(Instant now, const Pool& pool) {

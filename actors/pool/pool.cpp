@@ -20,6 +20,7 @@ Place place_of(const Vm& known) {
           .alternative = known.alternative,
           .name = known.name,
           .memory = known.max_memory,
+          .reclaimable = std::min(known.reclaimable, known.max_memory),
           .listens = vm.listens(),
           .flaps = vm.ping_pong(),
           .unread = !known.requirements,
@@ -92,6 +93,11 @@ bool is_named(const std::vector<std::string>& patterns, const VmId& id, const Vm
   std::vector<std::string> words = labels_of(vm);
   words.push_back(id.text());
   return is_named(patterns, vm.name, words);
+}
+
+bool is_excluded(const Settings& settings, const VmId& id, const Vm& vm) {
+  return is_named(settings.excluded, id, vm) || has_label(vm, ports::kLeaveAlone) ||
+         (!settings.managed.empty() && !is_named(settings.managed, id, vm));
 }
 
 bool fills_memory(const Vm& vm) {
@@ -167,18 +173,9 @@ bool Pool::is_migrating(const VmId& vm) const {
          (entry.runs() && restore != restores.end() && restore->second.failures == 0);
 }
 
-// With overcommit, a VM counts with 110 % of what it uses, but with at least its maximum divided by
-// pack.memory_overcommit.
 Kib Pool::memory_of(const VmId& id) const {
-  constexpr std::int64_t kMarginPct = 110;
   const Vm& vm = vms.at(id);
-  if (settings.memory_overcommit_pct == 100 || fills_memory(vm))
-    return vm.max_memory + settings.vm_overhead;
-  const auto host = hosts.find(vm.actor.host());
-  const Kib used = host == hosts.end() ? Kib{} : host->second.load.memory(id);
-  if (used.count == 0) return vm.max_memory;
-  const std::int64_t min = min_memory(vm.max_memory).count;
-  return {std::min(std::max(used.count * kMarginPct / 100, min), vm.max_memory.count)};
+  return vm.max_memory - std::min(vm.reclaimable, vm.max_memory) + settings.vm_overhead;
 }
 
 // One migration that hangs must not make all others look too expensive.
@@ -201,39 +198,37 @@ Kib Pool::memory_to_copy(const VmId& id) const {
   return used > Kib{} ? std::min(used, vm.max_memory) : vm.max_memory;
 }
 
-Kib Pool::min_memory(Kib maximum) const {
-  return {std::min(maximum.count, kMaxAmount) * 100 / settings.memory_overcommit_pct};
-}
-
 // VMs that start there, or that somebody else migrates, need their memory, too.
 Kib Pool::memory_of(const Host& host) const {
-  Kib others, running;
+  Kib others;
   for (const auto& [vm, start] : host.starts)
-    if (!host.use.residents.contains(vm)) others = others + min_memory(start.memory());
+    if (!host.use.residents.contains(vm)) others += start.memory();
   for (const VmId& vm : host.watched()) {
     const Copy& copy = inventory.at(vm).on(host.name());
     const bool counted =
         host.use.residents.contains(vm) || host.starts.contains(vm) || migration_of(vm);
-    if (!counted && !is_gone(copy.state)) others = others + min_memory(copy.max_memory);
+    if (!counted && !is_gone(copy.state)) others += copy.max_memory;
   }
-  if (settings.memory_overcommit_pct == 100)
-    return others + host.use.memory + beyond_reserve(host) +
-           Kib{settings.vm_overhead.count * std::ssize(host.use.residents)};
-  const Kib measured = host.load.memory_of_programs() + host.load.memory(host.use.sorted);
-  for (const VmId& vm : host.use.sorted)
-    running = running + memory_of(vm);
-  return others + std::max(running, measured);
+  return others + memory_of_residents(host);
+}
+
+// QEMUs may use more than their overhead, or keep pages of their balloons. That counts when half of
+// the reserve is gone.
+Kib Pool::memory_of_residents(const Host& host) const {
+  const Kib counted = host.use.memory - host.use.reclaimable + beyond_reserve(host) +
+                      settings.vm_overhead * std::ssize(host.use.residents);
+  const Kib half = settings.memory_reserve / 2;
+  const bool is_full = host.actor.info() && host.load.memory() + half > host.actor.info()->memory;
+  if (!is_full && host.load.balloons() == Kib{}) return counted;
+  const Kib measured =
+      host.load.memory_of_programs() + host.load.memory_and_balloons(host.use.sorted);
+  return std::max(counted, measured - host.use.reclaimable - half);
 }
 
 // Linux counts huge pages as used, but not as part of a VM. So they would count as other programs.
 Kib Pool::beyond_reserve(const Host& host) const {
   const Kib more{host.load.memory_of_programs().count - settings.memory_reserve.count};
   return more > Kib{} && !host.capabilities.has_huge_pages() ? more : Kib{};
-}
-
-bool Pool::short_of_memory(const Host& host) const {
-  return settings.memory_overcommit_pct > 100 && host.actor.info() &&
-         host.load.memory().count > host.actor.info()->memory.count - settings.memory_reserve.count;
 }
 
 Load Pool::need_of(const VmId& id) const {
@@ -374,6 +369,7 @@ void Pool::set_indexed(const VmId& id, const Place& place, bool indexed) {
   indexed ? host->use.sorted.insert(at, id) : host->use.sorted.erase(at);
   in(host->use.names, std::pair{place.name, id});
   host->use.memory.count += indexed ? place.memory.count : -place.memory.count;
+  host->use.reclaimable += indexed ? place.reclaimable : -place.reclaimable;
   if (place.state == VmState::pending || comes(place.state)) in(host->use.leaving, id);
   if (place.listens) in(host->use.listening, id);
   if (place.unread) in(host->use.unread, id);
@@ -414,7 +410,7 @@ bool Pool::consistent() const {
       return false;
   }
   const auto named = [](const auto& host) { return host.first == host.second.name(); };
-  return settings.memory_overcommit_pct >= 100 && std::ranges::all_of(hosts, named) &&
+  return std::ranges::all_of(hosts, named) &&
          std::ranges::all_of(vms, [&](const auto& v) { return consistent(v.first, v.second); }) &&
          std::ranges::all_of(migrations,
                              [&](const auto& m) { return consistent(m.first, m.second); });

@@ -35,6 +35,7 @@ struct Occupancy {
   std::set<VmId> dependents;  ///< see Vm::alternative
   std::int64_t moves = 0;     ///< migrations from or to this host
   Kib memory;                 ///< maximum memory of the residents
+  Kib reclaimable;            ///< the part of it that they can give up
   std::set<std::pair<std::string, VmId>> names;  ///< names of the residents
 };
 
@@ -109,6 +110,16 @@ struct QueueEntry {
   }
 };
 
+/// What the agent was last told about the memory of its guests.
+struct SentMemoryPlan {
+  ports::MemoryPlan plan{};
+  reactor::Instant at{};
+  Duration up_since{};  ///< of the agent, which forgets the plan at a restart
+  static void fields(auto& archive, auto& self) {
+    archive("plan", self.plan)("at_ms", self.at)("up_since_ms", self.up_since);
+  }
+};
+
 /// How PoolGuard counts a host. `expected`: awake by its last report, but it sent no sample yet.
 enum class Presence { excused, awake, missing, expected };
 
@@ -121,6 +132,8 @@ struct Host {
   std::map<VmId, Start> starts;  ///< VMs that are about to start here
   Autostart autostart;
   Readiness readiness;
+  std::optional<SentMemoryPlan> memory_plan;
+  reactor::Instant reserve_memory_at{}, relieve_memory_at{};
   std::optional<ports::Watts> metered;  ///< its power, as its meter has shown it
   /// When a VM that fills its memory last failed to leave. Older samples miss its growth.
   std::optional<reactor::Instant> filled_at;
@@ -151,7 +164,9 @@ struct Host {
     archive("filled_at", self.filled_at)("reserve", self.reserve)("said", self.said);
     archive("poll_at", self.poll_at)("searches", self.searches)("new_cpus", self.new_cpus);
     archive("queue", self.queue)("autostart", self.autostart)("readiness", self.readiness);
-    archive("metered", self.metered)("in_repair", self.in_repair);
+    archive("metered", self.metered)("in_repair", self.in_repair)("memory_plan", self.memory_plan);
+    archive("reserve_memory_at", self.reserve_memory_at);
+    archive("relieve_memory_at", self.relieve_memory_at);
   }
 };
 
@@ -163,7 +178,7 @@ struct Place {
   VmState state = VmState::gone;
   HostId host, target, alternative;
   std::string name;
-  Kib memory;
+  Kib memory, reclaimable;
   bool listens = false, flaps = false, unread = false;
   Slot slot = Slot::none;
   std::optional<reactor::Instant> asks_at;
@@ -177,6 +192,9 @@ struct Vm {
   std::string name;
   std::int64_t vcpus = 1;
   Kib max_memory;
+  Kib reclaimable;  ///< the part of `max_memory` above the guest's reservation
+  /// Since when, and until when, its guest has reported a need without a long gap.
+  std::optional<reactor::Instant> need_since, need_at;
   std::optional<std::string> unmovable;   ///< why it cannot move, as its host's agent reports
   ports::Attachments attachments;         ///< as its host's agent reports
   std::optional<std::string> last_error;  ///< why its last migration failed; none: it did not fail
@@ -194,6 +212,8 @@ struct Vm {
     archive("attachments", self.attachments)("last_error", self.last_error);
     archive("manual_action", self.manual_action)("requirements", self.requirements);
     archive("unnamed", self.unnamed)("to_copy_kib", self.to_copy)("alternative", self.alternative);
+    archive("reclaimable_kib", self.reclaimable)("need_since", self.need_since);
+    archive("need_at", self.need_at);
   }
 };
 
@@ -233,6 +253,8 @@ class MigrationSpeed {
 
 /// True if a pattern matches the VM's name, its UUID, or a label in its definition.
 bool is_named(const std::vector<std::string>& patterns, const VmId& id, const Vm& vm);
+/// True if the settings or a label say that nemuri leaves the VM alone.
+bool is_excluded(const Settings& settings, const VmId& id, const Vm& vm);
 bool has_label(const Vm& vm, std::string_view label);
 /// True if a start or a migration allocates all memory of the VM.
 bool fills_memory(const Vm& vm);
@@ -307,20 +329,16 @@ struct Pool {
     return repair && std::ranges::count(repair->vms(), vm, &VmRepair::id) > 0;
   }
 
-  /// Memory that the VM needs: its maximum, or with pack.memory_overcommit what it
-  /// uses.
+  /// The memory that the VM needs on a host: its reservation or else its maximum, and its overhead.
   Kib memory_of(const VmId& id) const;
   /// The memory that the VM uses, or its maximum if that is not known.
   Kib memory_to_copy(const VmId& id) const;
-  /// Like memory_of(), for a VM of this size that uses no memory yet.
-  Kib min_memory(Kib maximum) const;
-  /// The memory of all VMs that run or start on the host. With overcommit, or if other programs use
-  /// more than the reserve, the measured memory counts if it is higher.
+  /// The memory of all VMs that run or start on the host. Includes beyond_reserve().
   Kib memory_of(const Host& host) const;
   /// How much more than `memory_reserve` the host's other programs use.
   Kib beyond_reserve(const Host& host) const;
-  /// True if the host's VMs use more memory than expected, so the host may soon have to swap.
-  bool short_of_memory(const Host& host) const;
+  /// The part of memory_of() that is not about VMs that are still to come.
+  Kib memory_of_residents(const Host& host) const;
   /// The CPU and memory that the VM needs on a host.
   Load need_of(const VmId& id) const;
   /// The migration mode for this VM.

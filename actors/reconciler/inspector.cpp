@@ -13,11 +13,6 @@ using enum ReasonCode;
 
 namespace {
 
-bool is_excluded(const Settings& settings, const VmId& id, const Vm& vm) {
-  return is_named(settings.excluded, id, vm) || has_label(vm, kLeaveAlone) ||
-         (!settings.managed.empty() && !is_named(settings.managed, id, vm));
-}
-
 /// Takes what the host's agent reports about the VM. Returns true if this is new.
 bool take_listing(Vm& vm, const ports::InventoryVm& listed) {
   if (vm.listed && vm.unmovable == listed.unmovable && vm.attachments == listed.attachments)

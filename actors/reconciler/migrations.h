@@ -25,6 +25,8 @@ class Migrations {
   void resume(const VmId& vm, const Ends& ends, ResumeAsked event);
   /// Changes a migration that this controller does not follow, also in the store. None: drops it.
   void save(const VmId& vm, const std::optional<Operation>& operation);
+  /// The guest needs memory that it cannot get during its migration.
+  void runs_short(const HostId& source, const VmId& vm) { tell(source, vm, RunsShort{}); }
   void disconnected(const Host& host);
   void tick();
 

@@ -4,9 +4,11 @@
 #include <utility>
 
 #include "actors/policy/evacuation.h"
+#include "actors/policy/memory_moves.h"
 #include "actors/policy/rules.h"
 #include "actors/pool/blockers.h"
 #include "actors/pool/inhibited.h"
+#include "actors/pool/memory.h"
 
 namespace actors {
 
@@ -60,6 +62,7 @@ void Moves::plan() {
   told_.clear();
   follow_deferred();
   clear_out(hosts);
+  relieve_memory(touched);
   check_rules();
   const bool room_changed = std::exchange(planned_, context_.room_changes) != context_.room_changes;
   ClusterView cluster{context_.now, pool_, {hosts, room_changed}};
@@ -80,6 +83,21 @@ void Moves::clear_out(std::vector<const Host*> hosts) {
   if (hosts.empty()) return;
   ClusterView cluster{context_.now, pool_, {std::move(hosts)}};
   follow(evacuate(cluster));
+}
+
+void Moves::relieve_memory(const std::vector<Host*>& hosts) {
+  constexpr Duration kEvery{3'000};
+  Scope scope;
+  for (Host* host : hosts) {
+    if (context_.now < host->relieve_memory_at || !host->position ||
+        !is_short_of_memory(pool_, *host) || why_none_leaves(pool_, host->name()))
+      continue;
+    host->relieve_memory_at = context_.now + kEvery;
+    scope.hosts.push_back(host);
+  }
+  if (scope.hosts.empty()) return;
+  ClusterView cluster{context_.now, pool_, std::move(scope)};
+  follow(actors::relieve_memory(cluster));
 }
 
 // Reports rules that match no VM. Waits one window after a start, until the labels are known.
@@ -197,8 +215,8 @@ void Moves::follow(const Note& note) {
 
 // Forgets the last message about a host that has no problem now, so the next one is reported.
 void Moves::forget_said(Host& host) const {
-  const bool wrong =
-      pool_.overloaded(host) || host.actor.in_maintenance() || !host.actor.connected();
+  const bool wrong = pool_.overloaded(host) || host.actor.in_maintenance() ||
+                     !host.actor.connected() || is_short_of_memory(pool_, host);
   if (!wrong && !told_.contains(host.name())) host.said.reset();
 }
 
@@ -207,7 +225,7 @@ void Moves::choose_reserve() {
   const PowerSettings& power = pool_.settings.power;
   const bool changed = std::exchange(reserved_, context_.room_changes) != context_.room_changes;
   const bool wanted = power.reserve != 0 || power.failover_hosts != 0 || reserve_.is_planned() ||
-                      pool_.settings.manager;
+                      pool_.settings.reclaim || pool_.settings.manager;
   if (reserve_at_ != reactor::Instant{} && (!wanted || (!changed && context_.now < reserve_at_)))
     return;
   reserve_at_ = context_.now + kEvery;
@@ -236,6 +254,9 @@ void Moves::start_ready(bool tick) {
     const Host& target = pool_.hosts.at(vm.target());
     if (auto why = why_none_leaves(pool_, vm.host()))
       vms_.tell(id, Refused{*std::move(why)});
+    else if (pool_.settings.reclaim &&
+             pool_.memory_of(target) + pool_.memory_of(id) > memory_limit(pool_, target))
+      vms_.tell(id, Refused{{.code = balloons_failed, .about = vm.target().text}});
     else if (target.actor.answers() && !target.waits_for_uncordon() &&
              target.capabilities.answered(context_.now) && pool_.connected(vm.host()) &&
              take_slot(id, vm, tick || pool_.slots(Slot::awaited) == 0))
@@ -243,11 +264,27 @@ void Moves::start_ready(bool tick) {
   }
 }
 
+// No balloon changes during a migration. So a guest first gives up what it would lose on its target
+// anyway, and gets its margin if its host has that.
+bool Moves::waits_for_balloons(const VmId& id) const {
+  if (!pool_.settings.reclaim) return false;
+  const Vm& vm = pool_.vms.at(id);
+  const Host& target = pool_.hosts.at(vm.actor.target());
+  if (!has_made_room(pool_, target)) return true;
+  const Kib surplus = given_to(pool_, id) - (vm.max_memory - vm.reclaimable);
+  const Kib tolerance = vm.max_memory / 16;
+  if (surplus < -tolerance) return saves_power(vm.actor.motive());
+  return surplus > tolerance && saves_power(vm.actor.motive()) && needs_balloons(pool_, target);
+}
+
 bool Moves::take_slot(const VmId& id, const VmActor& vm, bool first_in_line) {
-  if (vm.slot() == Slot::held || !first_in_line) return vm.slot() == Slot::held;
-  const bool waits = !has_free_slot(pool_, vm), waited = vm.slot() == Slot::awaited;
+  const bool balloons = waits_for_balloons(id);
+  if (!balloons && (vm.slot() == Slot::held || !first_in_line)) return vm.slot() == Slot::held;
+  const bool waits = balloons || !has_free_slot(pool_, vm), waited = vm.slot() == Slot::awaited;
   if (waits && waited) return false;
-  vms_.tell(id, Scheduled{waits ? std::optional{Reason{no_slot}} : std::nullopt});
+  const Reason why =
+      balloons ? Reason{.code = awaits_balloons, .about = vm.target().text} : Reason{no_slot};
+  vms_.tell(id, Scheduled{waits ? std::optional{why} : std::nullopt});
   if (waits || waited) vms_.tell_admission(vm.target(), Deferred{id, waits});
   return vm.slot() == Slot::held;
 }

@@ -46,6 +46,7 @@ class Moves {
 
  private:
   void clear_out(std::vector<const Host*> hosts);
+  void relieve_memory(const std::vector<Host*>& hosts);
   void check_rules();
   void refuse_unknown(const std::string& name);
   void forget_said(Host& host) const;
@@ -55,6 +56,7 @@ class Moves {
   bool is_blocked(const Move& move) const;
   void follow_deferred();
 
+  bool waits_for_balloons(const VmId& id) const;
   bool take_slot(const VmId& id, const VmActor& vm, bool first_in_line);
   void start_or_refuse(const VmId& id);
   void start(const VmId& id, ports::MigrationMode mode);

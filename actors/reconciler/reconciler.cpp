@@ -99,6 +99,7 @@ void Reconciler::reconcile(bool changed) {
   }
   if (ticked_ || changed) discovery_.review_operations();
   repairs_.go_on();
+  reservations_.update();
   moves_.set_terms();
   vms_.measure_hosts();
   guard_.wait_for_hosts();
@@ -121,6 +122,7 @@ void Reconciler::reconcile(Host& host) {
   cloud_.reconcile(host);
   if (leads() && guard_.synced()) commands_.autostart(host);
   commands_.go_on(host);
+  if (leads()) reservations_.send(host);
   inspector_.refresh(host);
   discovery_.poll(host, ticked_);
   if (const auto due = host.admission.due()) context_.queue.set_deadline(host, *due);

@@ -15,6 +15,7 @@
 #include "actors/reconciler/moves.h"
 #include "actors/reconciler/recorder.h"
 #include "actors/reconciler/repairs.h"
+#include "actors/reconciler/reservations.h"
 #include "actors/reconciler/snapshot_restorer.h"
 #include "actors/reconciler/vm_commands.h"
 
@@ -72,6 +73,7 @@ class Reconciler {
   Repairs repairs_{context_, {guard_, commands_, inspector_, migrations_, hosts_, discovery_}};
   TargetChecks checks_{context_, vms_};
   Recorder recorder_{context_};
+  Reservations reservations_{context_, migrations_};
   Moves moves_{context_, vms_, checks_, migrations_, make_policy};
   SnapshotRestorer restorer_{context_};
   Alerts alerts_;

@@ -54,6 +54,7 @@ void Recorder::record(Host& host) {
       bridge_restart(history, pool_.history.slot);
     const bool moves = host.use.moves > 0 && pool_.migration_of(vm);
     history.add(pool_.history.slot, moves ? history.latest() : *load);
+    history.add_need(host.load.take_peak_need(vm), pool_.vms.at(vm).max_memory);
     host.load.expect(vm, history.outlook());
   }
 }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "actors/base/text.h"
+#include "actors/pool/memory.h"
 #include "actors/pool/start_checks.h"
 
 namespace actors {
@@ -52,10 +53,10 @@ StartFacts start_facts(const Pool& pool, const Host& host, const VmId& vm) {
         StartFacts::OtherHost{*other, pool.connected(*other),
                               is_asked(pool, *other, vm) ? "" : why_it_may_run(pool, vm, *other)};
   out.why_not_boot = why_not_boot(pool, host, vm, start.kind());
-  out.has_room = has_room_for(pool, host, start);
-  out.fits_alone = pool.min_memory(start.memory()) + pool.beyond_reserve(host) <=
-                   host.terms.admission.max.memory;
-  out.others_leave = any_leaves(pool, host);
+  const bool fits = has_room_for(pool, host, start);
+  out.has_room = fits && (host.use.reclaimable == Kib{} || has_made_room(pool, host));
+  out.fits_alone = start.memory() + pool.beyond_reserve(host) <= host.terms.admission.max.memory;
+  out.room_comes = fits || any_leaves(pool, host);
   out.hold = host.terms.stay.hold;
   return out;
 }

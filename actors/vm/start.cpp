@@ -93,7 +93,7 @@ StartStep Start::wait_for_answer(Instant now, const StartFacts::OtherHost& other
 
 // Meanwhile evacuate() moves other VMs away.
 StartStep Start::wait_for_room(Instant now, const StartFacts& facts) {
-  if (phase_ != StartPhase::no_room || facts.others_leave)
+  if (phase_ != StartPhase::no_room || facts.room_comes)
     enter(StartPhase::no_room, now + facts.hold + kLeavesWithin);
   if (now < until_ && facts.fits_alone) return wait({ReasonCode::start_needs_room});
   return {StartAction::lacks_room,

@@ -55,8 +55,8 @@ struct StartFacts {
   std::optional<OtherHost> may_run_on{};
   std::string why_not_boot{};  ///< about old definitions and saved memory
   bool has_room = false, fits_alone = false;
-  bool others_leave = false;  ///< VMs are on their way to other hosts
-  Duration hold{};            ///< of the VMs on the host
+  bool room_comes = false;  ///< VMs are on their way to other hosts, or guests give memory up
+  Duration hold{};          ///< of the VMs on the host
 };
 struct SizeRead {  ///< only libvirt knows the size of a VM that is shut off
   Kib memory;

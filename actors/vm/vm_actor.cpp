@@ -74,6 +74,7 @@ void VmActor::note(const Context& context) {
   }
   if (const auto* movable = context.get<Movable>()) {
     unmovable_ = movable->why_not;
+    if (unmovable_ && unmovable_->code == foreign_job_running) failed_.clear();  // no host's fault
     listed_ = true;
   }
 }
@@ -234,6 +235,7 @@ VmActor::Next VmActor::on_waiting(Context& context) {
   if (Next next = busy_again(context)) return next;
   if (const auto* slot = context.get<Scheduled>()) {
     slot_ = slot->why_not ? Slot::awaited : Slot::held;
+    if (slot->why_not) awaits_ = slot->why_not->code;
     return slot->why_not ? Next{Step{waiting, *slot->why_not}} : Next{};
   }
   if (context.get<MigrationBegan>()) return Step{moving, {.code = migration_started}};
@@ -327,7 +329,7 @@ Reason VmActor::cools() const {
 
 std::optional<Reason> VmActor::waits(Instant now) const {
   if (unmovable_) return unmovable_;
-  if (slot_ == Slot::awaited) return Reason{.code = no_slot};
+  if (slot_ == Slot::awaited) return Reason{.code = awaits_, .about = target_.text};
   if (now < stop_until_) return Reason{.code = stop_asked, .clears_at = stop_until_};
   if (now < cool_until_) return cools();
   return why_held(now);

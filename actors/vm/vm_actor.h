@@ -145,7 +145,7 @@ class VmActor {
     archive("retry_at", self.retry_at_)("failures", self.failures_)("unmovable", self.unmovable_);
     archive("stop_until", self.stop_until_)("listed", self.listed_)("refused", self.refused_);
     archive("failed", self.failed_)("slot", self.slot_);
-    archive("hold_cause", self.hold_cause_);
+    archive("hold_cause", self.hold_cause_)("awaits", self.awaits_);
     Flapping::fields(archive, self.flapping_);
   }
 
@@ -195,6 +195,7 @@ class VmActor {
   std::int64_t vcpus_ = 1;
   reactor::Instant hold_until_{};  ///< end of the hold after a move, or after being unmanaged
   ReasonCode hold_cause_ = ReasonCode::held;
+  ReasonCode awaits_ = ReasonCode::no_slot;  ///< why it has no slot yet
   reactor::Instant cool_until_{};  ///< no migration before this, after a failure or while it flaps
   reactor::Instant stop_until_{};  ///< until then, its guest has time to shut down
   reactor::Instant retry_at_{};    ///< when the VM asks for a ticket again

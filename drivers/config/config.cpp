@@ -8,6 +8,7 @@
 #include <system_error>
 
 #include "actors/base/text.h"
+#include "actors/ports/memory.h"
 #include "drivers/config/contradictions.h"
 #include "drivers/config/edit.h"
 #include "drivers/config/hosts.h"
@@ -20,7 +21,6 @@ namespace drivers::config {
 namespace {
 
 constexpr std::size_t kMaxBytes = 4 << 20;  // 5 000 hosts with a BMC and a meter each
-constexpr actors::Kib kVmOverhead{100 << 10};
 
 Faults whole_file(std::string message) {
   return {Fault{1, 1, "", std::move(message)}};
@@ -45,7 +45,7 @@ using StateReader = std::function<Members(Loaded&)>;
 void read_root(Reader& reader, const YAML::Node& root, const StateReader& state, Loaded& into) {
   reader.map(root, {settings_table(into), "", "", {"hosts", "rules", "meters"}});
   if (!reader.places().contains("admission.memory_reserve"))
-    into.settings.vm_overhead = kVmOverhead;
+    into.settings.vm_overhead = actors::ports::kQemuOverhead;
   if (const OpenStackSettings& openstack = into.drivers.openstack; !openstack.cloud.empty())
     into.settings.manager = {openstack.postcopy};
   read_hosts(reader, root["hosts"], state(into), into);

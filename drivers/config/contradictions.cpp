@@ -188,11 +188,10 @@ void check_together(Reader& reader, Loaded& loaded) {
   if (loaded.settings.hosts.empty() && loaded.drivers.redis.listen.empty())
     return reader.fault(reader.place("hosts"), "hosts",
                         "there are no hosts; expected `- name: ...` for each, or redis.listen");
-  if (loaded.settings.policy != "paper2011") return;
-  check_roles(reader, loaded.settings.hosts);
-  if (loaded.settings.memory_overcommit_pct > 100)
-    reader.fault(reader.place("pack.memory_overcommit"), "pack.memory_overcommit",
-                 "needs `policy: pack`, because paper2011 moves no VM when memory runs short");
+  if (loaded.settings.reclaim && !may_reclaim(loaded.settings))
+    reader.fault(reader.place("memory.reclaim"), "memory.reclaim",
+                 "needs `policy: pack`, and no OpenStack");
+  if (loaded.settings.policy == "paper2011") check_roles(reader, loaded.settings.hosts);
 }
 
 }  // namespace drivers::config

@@ -87,12 +87,9 @@ Table policies(actors::Settings& s) {
        "`window`. VMs then leave, as long as that pays."},
       {"pack.overload_average", share(s.pack_overload_average_pct, 10, 100),
        "See `overload_now`. Lower: shorter peaks cause migrations."},
-      {"pack.memory_overcommit", share(s.memory_overcommit_pct, 100, 400),
-       "With 150%, VMs with 192 GiB may share a host with 128 GiB, as long as they do not use "
-       "it all. If they need more, nemuri moves some away. Until then the host needs swap "
-       "space, or Linux kills a VM. A VM with shared memory (memfd) takes its full size on "
-       "both hosts when it migrates, so it leaves only if its own host has room for that. Keep "
-       "100% if a VM has locked or preallocated memory."},
+      {"memory.reclaim", Flag{&s.reclaim},
+       "true: nemuri takes file cache and free memory from guests by their balloons, where that "
+       "lets a host sleep. See memory.md."},
       {"paper2011.overload_threshold", share(s.overload_threshold_pct, 10, 100),
        "A warehouse node with this load is overloaded, and its busiest VM leaves. Must not be "
        "below `admission.max_cpu`."},

@@ -7,6 +7,8 @@
 
 #include "actors/messages/effect.h"
 #include "actors/policy/evacuation.h"
+#include "actors/policy/memory_moves.h"
+#include "actors/pool/memory.h"
 #include "tests/vm_id.h"
 
 using namespace actors;
@@ -166,6 +168,12 @@ struct Bench {
     const HostId id = pool.vms.at(vm_id(name)).actor.host();
     use_[id][name] = 0;
     pool.hosts.at(id).load.take(kNow + 10s, sample(id, 20s), pool.settings);
+  }
+
+  std::vector<Proposal> relief_of(const HostId& host) const {
+    if (!is_short_of_memory(pool, pool.hosts.at(host))) return {};
+    ClusterView cluster{kNow, pool, {.hosts = {&pool.hosts.at(host)}}};
+    return proposals_of(relieve_memory(cluster));
   }
 
   /// The policy does not remember this plan.

@@ -294,7 +294,10 @@ TEST_CASE("pack: power.failover_hosts does not split a VM over the free memory o
     bench.vm(host.text, host, 50);
     bench.memory(host.text, 9);  // of 16 GiB
   }
-  const auto needed = [&] { return ClusterView{kNow, bench.pool}.hosts_needed(); };
+  const auto needed = [&] {
+    ClusterView cluster{kNow, bench.pool};
+    return cluster.hosts_needed();
+  };
   CHECK(needed() == 4);
   bench.memory("h3", 6);
   CHECK(needed() == 3);
@@ -322,10 +325,8 @@ TEST_CASE("pack: a rule that cannot be kept: said once, and replayed from any st
   world.check_replays();
 }
 
-TEST_CASE(
-    "pack: with overcommit, memory in use counts; a host that has too little left is relieved") {
+TEST_CASE("memory: a host whose VMs were given too much is relieved when they begin to use it") {
   Bench bench{std::make_unique<Pack>()};
-  bench.pool.settings.memory_overcommit_pct = 150;
   bench.add(kFirst);
   bench.add(kSecond);
   for (const char* name : {"a", "b", "c"})
@@ -334,20 +335,31 @@ TEST_CASE(
     bench.memory(name, 7);  // 21 GiB of a host with 16
   const auto uses = [&](std::int64_t mib) {
     bench.resident(kFirst, mib);
-    return bench.plan();
+    return bench.relief_of(kFirst);
   };
   CHECK(uses(2'048).empty());
   const auto move = only<Move>(uses(5'400));
   CHECK(move.why.code == ReasonCode::memory_short);
   CHECK(move.to == kSecond);
-  CHECK(bench.pool.memory_of(vm_id("a")).count == (5'400 << 10) * 11 / 10);
-  bench.pool.vms.at(vm_id("a")).requirements = ports::VmRequirements{.fills_memory = true};
-  CHECK(bench.pool.memory_of(vm_id("a")).count == 7 << 20);
+}
+
+TEST_CASE("memory: a backup on a packed host moves a VM only if little memory is free") {
+  for (const std::int64_t mib : {6'200, 7'400}) {
+    Bench bench{std::make_unique<Pack>()};
+    bench.add(kFirst);
+    bench.add(kSecond);
+    bench.vm("a", kFirst, 100);
+    bench.vm("b", kFirst, 100);
+    bench.memory("a", 7);
+    bench.memory("b", 8);
+    bench.resident(kFirst, mib);
+    bench.programs_use(kFirst, 1'200);
+    CHECK(bench.relief_of(kFirst).empty() == (mib == 6'200));
+  }
 }
 
 TEST_CASE("pack: a VM with shared memory stays while its migration would overfill its own host") {
   Bench bench{std::make_unique<Pack>()};
-  bench.pool.settings.memory_overcommit_pct = 150;
   bench.add(kFirst);
   bench.add(kSecond);
   for (const char* name : {"a", "b", "c"}) {
@@ -375,9 +387,9 @@ TEST_CASE("pack: a VM with shared memory stays while its migration would overfil
   bench.pool.inventory.observe(kFirst, {.vm = vm_id("d")}, true);
   bench.resident(kFirst, 5'400);
   CHECK(why_must_stay(bench.pool, vm_id("a")).value().code == ReasonCode::source_full);
-  CHECK(only<Move>(bench.plan()).vm == vm_id("c"));
+  CHECK(only<Move>(bench.relief_of(kFirst)).vm == vm_id("c"));
   shares("c");
-  CHECK(only<Note>(bench.plan()).why.code == ReasonCode::source_full);
+  CHECK(only<Note>(bench.relief_of(kFirst)).why.code == ReasonCode::source_full);
   bench.resident(kFirst, 7 << 10);  // not measured
   CHECK(why_must_stay(bench.pool, vm_id("a")));
   shares("a").page_sizes = {Kib{2'048}};
@@ -399,16 +411,13 @@ TEST_CASE("pack: no VM moves to a host whose memory other programs have taken") 
 }
 
 TEST_CASE("pack: the last sample of a host does not count for a VM that has left since") {
-  for (const std::int64_t overcommit : {100, 150}) {
-    Bench bench{std::make_unique<Pack>()};
-    bench.pool.settings.memory_overcommit_pct = overcommit;
-    const Host& host = bench.add(kFirst);
-    bench.vm("a", kFirst, 100);
-    bench.resident(kFirst, 2'048);
-    bench.programs_use(kFirst, 1'024);
-    bench.pool.forget(vm_id("a"));
-    CHECK(bench.pool.memory_of(host) <= Kib{1 << 20});
-  }
+  Bench bench{std::make_unique<Pack>()};
+  const Host& host = bench.add(kFirst);
+  bench.vm("a", kFirst, 100);
+  bench.resident(kFirst, 2'048);
+  bench.programs_use(kFirst, 1'024);
+  bench.pool.forget(vm_id("a"));
+  CHECK(bench.pool.memory_of(host) <= Kib{1 << 20});
 }
 
 TEST_CASE("pack: one sample that has a VM's memory, but not the VM, does not fill the host") {

@@ -117,12 +117,15 @@ TEST_CASE("start and stop: libvirt gets the VM's name, because a rename may have
 
 TEST_CASE("start: if other programs leave no room for the VM, no VM moves away in vain") {
   World world = small_hosts(2);
-  world.host("h1").programs = {4 * 1024 * 1024};
+  world.give(input::StopAsked{vm_id("a")});
+  world.run(1min);
+  world.host("h1").programs = kTwoGib;
+  world.define("c", "h1", 3);
   world.run(2s);
-  start_third_on_h1(world);
+  world.give(input::StartAsked{vm_id("c"), {"h1"}});
   world.run(5min);
   CHECK(world.count("c", ReasonCode::not_started) == 1);
-  CHECK(world.migrations().empty());
+  CHECK(world.count("b", ReasonCode::makes_room) == 0);
 }
 
 TEST_CASE("start: huge pages do not count as other programs, even after their VM has stopped") {

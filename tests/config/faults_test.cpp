@@ -286,8 +286,8 @@ TEST_CASE("config: hosts without roles are alike; with roles, the paper's rules 
   CHECK(policy_of("policy: pack\n" + kHosts) == "pack");
   check({"", "", "2:6: hosts.h1.role: is missing"},
         "hosts:\n  - {name: h1, may_sleep: false}\npolicy: paper2011\n");
-  check({"", "", "1:8: pack.memory_overcommit: needs `policy: pack`"},
-        "pack: {memory_overcommit: 150%}\n" + kHosts);
+  check({"", "", "1:10: memory.reclaim: needs `policy: pack`"},
+        "memory: {reclaim: true}\n" + kHosts);
 }
 
 TEST_CASE("config: several faults: all are told, by line") {

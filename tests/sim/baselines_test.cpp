@@ -70,11 +70,9 @@ TEST_CASE("baseline none: the same hosts, all awake, with every policy") {
   }
 }
 
-TEST_CASE("baseline ideal: as many hosts as the memory needs, with the scenario's overcommit") {
+TEST_CASE("baseline ideal: as many hosts as the memory needs, also with balloons") {
   CHECK(ideal_of(four_on_eight()).milliwatts == 3 * 53'000 + 5 * 7'000 + 47'000 / 10);
-  const Override overcommit{"conf.pack.memory_overcommit", "400%"};
-  CHECK(ideal_of(four_on_eight({overcommit})).hosts_on == 1);
-  CHECK(ideal_of(four_on_eight({overcommit, {"vms.vm{n}.resident", "50%"}})).hosts_on == 2);
+  CHECK(ideal_of(four_on_eight({{"conf.memory.reclaim", "true"}})).hosts_on == 2);
 }
 
 TEST_CASE("baseline ideal: a host may keep more VMs than it would accept") {

@@ -27,6 +27,8 @@ void read_conf(Reading& in, const YAML::Node& node) {
   config::Loaded conf{in.out.settings, {}};
   in.reader.map(node, {config::settings_table(conf), "conf.", "", {"rules"}});
   in.out.settings = conf.settings;
+  // Scenarios from papers count a VM with its size only. Balloons must also pay for each QEMU.
+  if (conf.settings.reclaim) in.out.settings.vm_overhead = actors::ports::kQemuOverhead;
 }
 
 void read_link(Reading& in, const YAML::Node& node) {

@@ -90,6 +90,8 @@ std::vector<std::string> come_to_rest(Simulation& run, const Scenario& scenario)
     stays = at == first ? wrong : in_both(stays, wrong);
     if (stays.empty()) break;
   }
+  if (run.models().world().totals().sla.killed > 0)
+    stays.emplace_back("a host has run out of memory, and has killed a VM");
   return stays;
 }
 

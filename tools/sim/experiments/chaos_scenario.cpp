@@ -69,7 +69,7 @@ actors::Settings settings(Random random) {
   draw_power(random, out.power);
   out.hold_manual = out.power.manual_grace;
   if (!random.chance(700)) out.policy = "paper2011";
-  if (random.chance(200)) out.memory_overcommit_pct = 150;
+  out.reclaim = random.chance(200) && may_reclaim(out);
   if (random.chance(250)) out.migration.max_parallel = random.between(1, 2);
   return out;
 }
@@ -221,6 +221,36 @@ std::vector<VmModel> vms(const Random& random, const std::vector<HostModel>& hos
   return out;
 }
 
+void draw_guest(Random random, bool obeys, VmModel& vm) {
+  using enum BalloonModel;
+  constexpr std::array kKinds{plain,   plain,       plain,       plain, none,
+                              ignores, autodeflate, autodeflate, lies};
+  vm.balloon = kKinds.at(static_cast<std::size_t>(random.between(0, obeys ? 5 : 8)));
+  vm.had_balloon =
+      vm.balloon != none && vm.balloon != ignores;  // a seed is too short to learn a need
+  vm.fill_bytes_s = random.between(1, 200) * kMegabyte;
+  for (Duration at{0}; at < kCalm; at += random.waiting(Duration{90'000}) + Duration{1})
+    vm.needs.push_back({at, vm.memory * random.between(10, at > Duration{} ? 95 : 30) / 100,
+                        !obeys && random.chance(100)});
+}
+
+// Hosts become so small that their VMs just fit. In half of these seeds only nemuri places VMs, and
+// no guest takes memory without asking. Then no VM may be killed.
+void use_balloons(Random random, Scenario& out) {
+  out.settings.vm_overhead = actors::ports::kQemuOverhead;
+  out.oom_killer = random.chance(500);
+  if (out.oom_killer) out.deeds.clear();
+  if (out.oom_killer) out.recover_until = {};
+  std::map<actors::HostId, actors::Kib> used;
+  for (VmModel& vm : out.vms) {
+    draw_guest(random.branch(static_cast<std::uint64_t>(&vm - out.vms.data())), out.oom_killer, vm);
+    used[vm.on] += vm.memory + out.settings.vm_overhead;
+  }
+  for (HostModel& host : out.hosts)
+    host.memory = std::max(used[host.plan.name], {3 << 20}) * random.between(110, 130) / 100 +
+                  out.settings.memory_reserve;
+}
+
 }  // namespace
 
 Scenario chaos_scenario(ChaosSeed seed) {
@@ -239,6 +269,7 @@ Scenario chaos_scenario(ChaosSeed seed) {
   out.deeds = draw_deeds(random.branch(6), seed.rate / 4, out, kCalm);
   if (seed.seed % 4 == 3) use_servers(random.branch(9), seed.rate > 0, out);
   if (seed.seed % 3 == 0 && seed.rate > 0) out.recover_until = kCalm;
+  if (out.settings.reclaim) use_balloons(random.branch(11), out);
   if (seed.seed % 8 == 7) mark_for_autostart(out);
   if (seed.seed % 16 == 15 && seed.rate > 0) cut_power(random.branch(10), out);
   for (const HostModel& host : out.hosts)

@@ -37,8 +37,8 @@ PowerLine line_of(const HostModel& host) {
 
 // The least memory that an admission counts for this VM, in KiB.
 std::int64_t min_memory(const VmModel& vm, const actors::Settings& settings) {
-  return std::max(vm.memory.count * 100 / settings.memory_overcommit_pct,
-                  vm.memory.count * vm.resident_pct / 100);
+  const bool gives = settings.reclaim && vm.balloon != drivers::sim::BalloonModel::none;
+  return (gives ? actors::ports::minimum_by_labels(vm.labels, vm.memory) : vm.memory).count;
 }
 
 }  // namespace

@@ -100,26 +100,12 @@ class SavingLimits {
     const std::int64_t for_memory = fewest_hosts(all.memory, &actors::Load::memory);
     if (for_memory > for_cpu)
       found_["memory"] =
-          fmt::format("memory is the limit: the VMs need {} for it, but only {} for CPU{}",
-                      n_hosts(for_memory), for_cpu, overcommit_advice(for_memory, for_cpu));
+          fmt::format("memory is the limit: the VMs need {} for it, but only {} for CPU",
+                      n_hosts(for_memory), for_cpu);
     const std::int64_t spares = shadow_.settings.power.failover_hosts;
     if (spares > 0 && std::ssize(awake_) > std::max(for_cpu, for_memory))
       found_["failover"] =
           "`power.failover_hosts` keeps room awake for the VMs of " + n_hosts(spares);
-  }
-
-  // Counts memory as Pool::memory_of() would with that setting.
-  std::string overcommit_advice(std::int64_t for_memory, std::int64_t for_cpu) const {
-    constexpr std::int64_t kHighestPct = 400;
-    const std::int64_t pct = std::min(shadow_.settings.memory_overcommit_pct + 50, kHighestPct);
-    actors::Kib all;
-    for (const auto& [id, vm] : shadow_.vms)
-      all.count += std::clamp(shadow_.memory_to_copy(id).count * 11 / 10,
-                              vm.max_memory.count * 100 / pct, vm.max_memory.count);
-    const std::int64_t freed =
-        for_memory - std::max(fewest_hosts(all, &actors::Load::memory), for_cpu);
-    if (freed <= 0) return {};
-    return fmt::format("; `pack.memory_overcommit: {}%` would free up to {}", pct, n_hosts(freed));
   }
 
   /// How many of the largest hosts together admit this much.

@@ -61,13 +61,8 @@ double cpu_share(const HostView& host, Mcores more) {
   return ratio((host.cpu.now + more).count, host.capacity.count);
 }
 
-bool lacks_memory(const ClusterView& cluster, const HostView& host) {
-  return host.memory > host.max.memory && cluster.pool().short_of_memory(*host.host);
-}
-
-bool is_overloaded(const ClusterView& cluster, const HostView& host, const Limits& limits) {
-  return host.awake && host.vms > 1 &&
-         (cpu_share(host) > limits.overloaded || lacks_memory(cluster, host));
+bool is_overloaded(const HostView& host, const Limits& limits) {
+  return host.awake && host.vms > 1 && cpu_share(host) > limits.overloaded;
 }
 
 HostViews hosts_in_use(ClusterView& cluster) {
@@ -86,7 +81,6 @@ VmViews movable_on(ClusterView& cluster, const HostView& host) {
 
 VmViews worth_moving(ClusterView& cluster, const HostView& host) {
   VmViews vms = movable_on(cluster, host);
-  if (lacks_memory(cluster, host)) return vms;
   std::erase_if(vms,
                 [&](const VmView* vm) { return vm->cpu.now.count * 100 < host.capacity.count; });
   return vms;
@@ -139,11 +133,11 @@ void expect_loads(ClusterView& cluster, const std::function<Mcores(const VmView&
 
 void relieve_overloads(ClusterView& cluster, const Limits& limits, Motive motive) {
   for (HostView& host : cluster.hosts()) {
-    if (!is_overloaded(cluster, host, limits)) continue;
+    if (!is_overloaded(host, limits)) continue;
     for (VmView* vm : busiest_first(worth_moving(cluster, host))) {
       if (HostView* to = target_for(cluster, *vm, limits, least_room))
         send(cluster, *vm, *to, motive);
-      if (!is_overloaded(cluster, host, limits)) break;
+      if (!is_overloaded(host, limits)) break;
     }
   }
 }

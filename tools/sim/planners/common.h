@@ -44,9 +44,8 @@ class Planner : public actors::Policy {
 double ratio(std::int64_t part, std::int64_t whole);
 /// The share of the host's CPU that it needs, with `more` added. It can be above 1.
 double cpu_share(const HostView& host, Mcores more = {});
-bool lacks_memory(const ClusterView& cluster, const HostView& host);
 /// False for a host with a single VM, because a move would not help it.
-bool is_overloaded(const ClusterView& cluster, const HostView& host, const Limits& limits);
+bool is_overloaded(const HostView& host, const Limits& limits);
 /// Hosts that are on anyway, the emptiest first.
 HostViews hosts_in_use(ClusterView& cluster);
 /// The host's VMs that may move now, and have no move in this plan.

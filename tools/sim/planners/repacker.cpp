@@ -87,7 +87,7 @@ void Repacker::relieve(ClusterView& cluster) {
   constexpr std::size_t kVmsOfEach = 8;
   HostViews overloaded = hosts_in_use(cluster);
   std::erase_if(overloaded, [&](const HostView* host) {
-    return !is_overloaded(cluster, *host, kRepackLimits) || worth_moving(cluster, *host).empty();
+    return !is_overloaded(*host, kRepackLimits) || worth_moving(cluster, *host).empty();
   });
   if (overloaded.empty()) return;
   const std::size_t before = cluster.steps();

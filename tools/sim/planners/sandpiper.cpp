@@ -50,7 +50,7 @@ class Sandpiper final : public Planner {
   void review(ClusterView& cluster) override {
     HostViews hotspots;
     for (HostView& host : cluster.hosts())
-      if (observe(host) || lacks_memory(cluster, host)) hotspots.push_back(&host);
+      if (observe(host)) hotspots.push_back(&host);
     std::ranges::stable_sort(hotspots, std::greater{}, [](auto* it) { return host_volume(*it); });
     for (HostView* host : hotspots)
       relieve(cluster, *host);
@@ -73,14 +73,13 @@ class Sandpiper final : public Planner {
     VmViews vms = worth_moving(cluster, host);
     std::ranges::stable_sort(vms, std::greater{}, volume_to_size);
     for (VmView* vm : vms) {
-      if (!is_overloaded(cluster, host, kLimits)) return;
+      if (!is_overloaded(host, kLimits)) return;
       if (HostView* to = target_for(cluster, *vm, kLimits, host_volume))
         send(cluster, *vm, *to, Motive::overload);
     }
     for (VmView* vm : vms)
       for (HostView* other : hosts_in_use(cluster))
-        if (vm->host == &host && is_overloaded(cluster, host, kLimits))
-          try_swap(cluster, *vm, *other);
+        if (vm->host == &host && is_overloaded(host, kLimits)) try_swap(cluster, *vm, *other);
   }
 
   // The quietest VMs of `other` come to the hotspot, until `vm` fits there.

@@ -19,7 +19,7 @@ class Threshold final : public Planner {
 
   void review(ClusterView& cluster) override {
     for (HostView& host : cluster.hosts())
-      while (is_overloaded(cluster, host, kLimits) && move_one(cluster, host)) {
+      while (is_overloaded(host, kLimits) && move_one(cluster, host)) {
       }
     if (is_time_to_consolidate(cluster)) consolidate(cluster, kLimits);
   }

@@ -45,10 +45,9 @@ class Trend final : public Planner {
     for (HostView& host : cluster.hosts()) {
       if (!host.awake) continue;
       Cusum& test = tests_[host.host->name()];
-      if (!test.has_risen(cpu_share(host)) && !lacks_memory(cluster, host)) continue;
+      if (!test.has_risen(cpu_share(host))) continue;
       relieve(cluster, host);
-      if (!is_overloaded(cluster, host, kLimits))
-        test.accept(std::min(cpu_share(host), kLimits.overloaded));
+      if (!is_overloaded(host, kLimits)) test.accept(std::min(cpu_share(host), kLimits.overloaded));
     }
     if (!is_time_to_consolidate(cluster)) return;
     expect_loads(cluster, [](const VmView& vm) { return vm.cpu.usual; });
@@ -61,7 +60,7 @@ class Trend final : public Planner {
                              [&](const VmView* vm) { return load_with_trend(cluster, *vm); });
     const Rank least_loaded = [](const HostView& to) { return cpu_share(to); };
     for (VmView* vm : vms) {
-      if (!is_overloaded(cluster, host, kLimits)) return;
+      if (!is_overloaded(host, kLimits)) return;
       if (HostView* to = target_for(cluster, *vm, kLimits, least_loaded))
         send(cluster, *vm, *to, Motive::overload);
     }
