@@ -16,18 +16,6 @@ std::int64_t share(std::int64_t used, std::int64_t max) {
   return max > 0 ? std::min(used, INT64_MAX / kFull) * kFull / max : kFull;
 }
 
-// How many empty hosts the VMs need in addition to the `free` memory of other hosts.
-std::int64_t more_hosts_for(std::vector<Kib> vms, std::vector<Kib> free, Kib of_empty_host) {
-  const std::int64_t before = std::ssize(free);
-  std::ranges::sort(vms, std::ranges::greater{});
-  for (const Kib vm : vms) {
-    auto gap = std::ranges::find_if(free, [&](Kib left) { return vm <= left; });
-    if (gap == free.end()) gap = free.insert(gap, of_empty_host);
-    gap->count -= vm.count;
-  }
-  return std::ssize(free) - before;
-}
-
 // The defaults fit servers, and may be above the idle power of a small machine.
 HostWatts watts_of(const Host& host) {
   const ports::Watts& watts = host.watts();
@@ -283,28 +271,6 @@ HostView* ClusterView::place(const ports::VmRequirements& vm) {
   core.now = core.usual = {1'000};
   HostView* with_core = best(core, vm.memory, vm.memory, nullptr, may_go_to);
   return with_core ? with_core : best({}, vm.memory, vm.memory, nullptr, may_go_to);
-}
-
-// Assumes that the fullest hosts fail, and that each empty host is as small as the smallest.
-std::int64_t ClusterView::hosts_needed() {
-  std::vector<const HostView*> used;
-  std::set<Kib> empty;
-  for (const HostView& host : hosts()) {
-    if (host.usable && host.vms > 0) used.push_back(&host);
-    if (host.usable && host.vms == 0) empty.insert(host.max.memory);
-  }
-  if (empty.empty()) return std::ssize(used);
-  std::ranges::stable_sort(used, std::ranges::greater{}, &HostView::memory);
-  const auto working =
-      used.begin() + std::min(std::ssize(used), pool_.settings.power.failover_hosts);
-  std::vector<Kib> homeless, free;
-  for (const HostView* failed : std::span{used.begin(), working})
-    for (const VmView* vm : vms_on(*failed))
-      homeless.push_back(vm->memory);
-  for (const HostView* host : std::span{working, used.end()})
-    free.push_back({std::max<std::int64_t>(host->max.memory.count - host->memory.count, 0)});
-  const std::int64_t left = std::ssize(free) + more_hosts_for(homeless, free, *empty.begin());
-  return left == 0 ? 0 : left + pool_.settings.power.failover_hosts;
 }
 
 Mcores ClusterView::free_cpu() {

@@ -108,9 +108,6 @@ class ClusterView {
   HostView* place(VmView& vm, Partners partners);
   /// The same for a VM that does not exist yet.
   HostView* place(const ports::VmRequirements& vm);
-  /// How many usable hosts must be awake: those with VMs, plus spares for
-  /// `power.failover_hosts`.
-  std::int64_t hosts_needed();
   /// The CPU that the hosts with VMs can still admit.
   Mcores free_cpu();
 

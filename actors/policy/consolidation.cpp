@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "actors/policy/cloud_limits.h"
+#include "actors/policy/failover.h"
 
 namespace actors {
 
@@ -19,7 +20,7 @@ bool is_quiet(const HostView& view) {
 
 // 0 if no spares are wanted.
 std::int64_t hosts_with_spares(ClusterView& cluster) {
-  return cluster.settings().power.failover_hosts > 0 ? cluster.hosts_needed() : 0;
+  return cluster.settings().power.failover_hosts > 0 ? hosts_needed(cluster) : 0;
 }
 
 bool keeps_a_vm(const Pool& pool, const Host& host) {
@@ -114,6 +115,25 @@ bool Consolidation::drain(HostView& host) {
   return true;
 }
 
+// Small hosts may together be the spare for a large one. A large spare pays only if several sleep.
+void Consolidation::drain_several() {
+  const std::int64_t needed = hosts_with_spares(cluster_);
+  const Packer::Mark before = packer_.mark();
+  std::vector<HostView*> smallest = candidates_;
+  std::ranges::stable_sort(smallest, {}, [](const HostView* host) { return host->max.memory; });
+  std::vector<Note> drains;
+  for (HostView* host : smallest) {
+    const Packer::Mark own = packer_.mark();
+    if (std::ssize(drains) > cluster_.settings().power.failover_hosts ||
+        !may_fit_elsewhere(*host) || !packer_.drain(*host, horizon(*host)) ||
+        !leaves_headroom(cluster_, *host->host))
+      break;
+    drains.push_back({host->host->name(), sum(ReasonCode::drain_planned, own)});
+    if (keeps_spares(needed - 1)) return drains_.swap(drains);
+  }
+  packer_.undo(before);
+}
+
 void Consolidation::replace_by(HostView& spare) {
   const std::int64_t needed = hosts_with_spares(cluster_);
   const Packer::Mark before = packer_.mark();
@@ -170,6 +190,7 @@ std::vector<Note> Consolidation::run(std::int64_t& turn) {
   const auto rest = static_cast<std::size_t>(candidates_.end() - next);
   for (std::size_t tries = 0; tries < std::min(rest, tuning::kDrainsTried); ++tries)
     drain(*next[++turn % static_cast<std::int64_t>(rest)]);
+  if (drains_.empty() && cluster_.settings().power.failover_hosts > 0) drain_several();
   for (HostView* spare : packer_.spare_kinds())
     if (std::ranges::any_of(candidates_,
                             [&](const HostView* host) { return beats(*spare, *host); }) &&

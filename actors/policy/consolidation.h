@@ -28,6 +28,7 @@ class Consolidation {
   bool may_fit_elsewhere(const HostView& host) const;
   bool keeps_spares(std::int64_t max_hosts) const;
   bool drain(HostView& host);
+  void drain_several();
   void replace_by(HostView& spare);
   Reason sum(ReasonCode code, const Packer::Mark& since) const;
 

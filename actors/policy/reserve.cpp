@@ -4,6 +4,8 @@
 
 #include "actors/policy/cloud_limits.h"
 #include "actors/policy/cluster_view.h"
+#include "actors/policy/failover.h"
+#include "actors/pool/memory.h"
 
 namespace actors {
 
@@ -23,13 +25,31 @@ Duration longest_wake(const Pool& pool) {
   return longest > Duration{} ? longest : pool.settings.power.wake_method_timeout;
 }
 
-/// How many empty hosts `power.failover_hosts` needs.
-std::int64_t for_failover(Instant now, const Pool& pool) {
-  if (pool.settings.power.failover_hosts == 0) return 0;
-  const auto in_use = [](const Host* host) {
-    return Pool::needed_by(*host) > 0 && takes_vms(*host);
-  };
-  return ClusterView{now, pool}.hosts_needed() - std::ranges::count_if(pool.in_order(), in_use);
+// A host that its VMs are leaving is on anyway, so it comes first.
+std::set<const Host*> for_failover(Instant now, const Pool& pool,
+                                   const std::vector<const Host*>& spares) {
+  if (pool.settings.power.failover_hosts == 0) return {};
+  ClusterView cluster{now, pool};
+  std::vector<const HostView*> candidates;
+  for (const HostView& host : cluster.hosts())
+    if (host.usable && host.vms == 0 && Pool::needed_by(*host.host) > 0)
+      candidates.push_back(&host);
+  for (const Host* host : spares)
+    if (const HostView* view = cluster.find(*host); view->usable && view->vms == 0)
+      candidates.push_back(view);
+  std::set<const Host*> out;
+  for (const HostView* view : failover_spares(cluster, std::move(candidates)))
+    if (Pool::needed_by(*view->host) == 0) out.insert(view->host);
+  return out;
+}
+
+// Backups may keep all VMs in place. Then a host must be ready when the first one ends.
+bool guests_wait_for_memory(const Pool& pool) {
+  return pool.settings.reclaim && std::ranges::any_of(pool.in_order(), [&](const Host* host) {
+           return host->said && host->use.leaving.empty() && is_short_of_memory(pool, *host) &&
+                  std::ranges::any_of(host->use.sorted,
+                                      [&](const VmId& vm) { return runs_short(pool, vm); });
+         });
 }
 
 /// 0: it stays awake anyway. 2: after a wake, it could not sleep again today.
@@ -81,11 +101,12 @@ std::vector<const Host*> spare_hosts(const Pool& pool) {
 
 std::set<const Host*> Reserve::choose(Instant now, const Pool& pool) const {
   const PowerSettings& power = pool.settings.power;
-  const std::int64_t max = std::max(
-      for_failover(now, pool), wanted(now, power.reserve ? Duration{} : longest_wake(pool), power));
-  if (max <= 0 && planned_.empty() && !pool.settings.manager) return {};
+  std::int64_t max = wanted(now, power.reserve ? Duration{} : longest_wake(pool), power);
+  if (max == 0 && guests_wait_for_memory(pool)) max = 1;
+  if (max <= 0 && power.failover_hosts == 0 && planned_.empty() && !pool.settings.manager)
+    return {};
   const std::vector<const Host*> spares = spare_hosts(pool);
-  std::set<const Host*> out;
+  std::set<const Host*> out = for_failover(now, pool, spares);
   for (const Host* host : spares)
     if (std::ssize(out) < max || planned_.contains(host->name())) out.insert(host);
   if (pool.settings.manager) add_headroom(pool, spares, out);

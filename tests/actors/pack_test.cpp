@@ -2,6 +2,7 @@
 #include "actors/policy/pack.h"
 
 #include "actors/policy/cluster_view.h"
+#include "actors/policy/failover.h"
 #include "actors/pool/blockers.h"
 #include "tests/actors/bench.h"
 #include "tests/actors/fixture.h"
@@ -296,7 +297,7 @@ TEST_CASE("pack: power.failover_hosts does not split a VM over the free memory o
   }
   const auto needed = [&] {
     ClusterView cluster{kNow, bench.pool};
-    return cluster.hosts_needed();
+    return hosts_needed(cluster);
   };
   CHECK(needed() == 4);
   bench.memory("h3", 6);
