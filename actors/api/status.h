@@ -97,6 +97,8 @@ struct HostStatus : Usage {
   Kib allocated{};                         ///< maximum memory of its VMs
   Kib memory_used{};                       ///< what counts against the limit
   Kib memory_limit{};                      ///< the most that nemuri admits
+  Kib memory_given{};                      ///< what its VMs have now
+  Kib memory_needed{};                     ///< what their guests need of that
   std::int64_t vms = 0;                    ///< VMs that run there
   std::int64_t needed_by = 0;              ///< above 0: VMs keep it awake
   bool maintenance = false;
@@ -112,6 +114,7 @@ struct HostStatus : Usage {
     archive("capacity_mcores", self.capacity)("load_pct", self.load_pct)("memory_kib", self.memory);
     archive("allocated_kib", self.allocated)("memory_used_kib", self.memory_used);
     archive("memory_limit_kib", self.memory_limit)("vms", self.vms)("needed_by", self.needed_by);
+    archive("memory_given_kib", self.memory_given)("memory_needed_kib", self.memory_needed);
     archive("maintenance", self.maintenance)("uri", self.uri)("libvirt", self.libvirt);
     archive("power", self.power)("waits", self.waits)("schedulable", self.schedulable);
     archive("admission", self.admission);
@@ -129,6 +132,9 @@ struct VmStatus : Usage {
   std::optional<std::string> last_error{};  ///< why its last migration failed
   std::int64_t vcpus = 0;
   Kib max_memory{};
+  std::optional<Kib> balloon{};  ///< what nemuri has taken of that
+  std::optional<Kib> need{};     ///< what its guest cannot drop
+  std::optional<std::string> why_not_reclaimed{};
   std::optional<HostId> target{};  ///< the host that it moves to
   std::optional<Wait> waits{};
   bool notable = false;  ///< it moves, waits or needs attention, so `nemuri status` lists it
@@ -137,7 +143,8 @@ struct VmStatus : Usage {
     archive("id", self.id)("name", self.name)("host", self.host)("also_on", self.also_on);
     archive("state", self.state)("for_ms", self.age)("last_error", self.last_error);
     archive("vcpus", self.vcpus)("max_memory_kib", self.max_memory)("target", self.target);
-    archive("waits", self.waits)("notable", self.notable);
+    archive("waits", self.waits)("notable", self.notable)("balloon_kib", self.balloon);
+    archive("need_kib", self.need)("why_not_reclaimed", self.why_not_reclaimed);
   }
 };
 

@@ -7,6 +7,7 @@
 #include "actors/policy/filters.h"
 #include "actors/pool/blockers.h"
 #include "actors/pool/inhibited.h"
+#include "actors/pool/memory.h"
 #include "actors/pool/vm_lookup.h"
 #include "actors/views/status.h"
 
@@ -59,6 +60,7 @@ class Explainer {
       say("now", *why);
     else if (const Inhibitor* one = keeps_in_place(pool_, id, Motive::drain))
       say("now", one->reason());
+    if (pool_.settings.reclaim) say("memory", about_memory(id, vm));
     if (vm.last_error) say("earlier", *vm.last_error);
     if (vm.requirements) say_labels(id, vm.requirements->labels);
     for (const Host* host : pool_.in_order())
@@ -137,6 +139,15 @@ class Explainer {
     if (pool_.settings.power.failover_hosts == 0 || host.actor.in_maintenance())
       return "; these are here:";
     return "; they leave only if enough memory stays awake for power.failover_hosts:";
+  }
+
+  Why about_memory(const VmId& id, const Vm& vm) const {
+    if (const std::string why = why_not_reclaimed(pool_, id); !why.empty())
+      return "counts in full: " + why;
+    return Reason{ReasonCode::guest_memory,
+                  {given_to(pool_, id).count, vm.max_memory.count,
+                   pool_.hosts.at(vm.actor.host()).load.guest(id).need.count,
+                   (vm.max_memory - vm.reclaimable).count}};
   }
 
   Why why_stays(const VmId& vm) const {

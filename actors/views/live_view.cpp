@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "actors/base/json.h"
+#include "actors/pool/memory.h"
 
 namespace actors {
 
@@ -41,8 +42,9 @@ Json host_view(Instant now, const Pool& pool, const EnergyAccounts& accounts, co
            {"c", host.load.latest().count},
            {"m", pool.capacity(host).count},
            {"k", host.actor.info() ? host.actor.info()->memory.count : 0},
-           {"u", pool.memory_of(host).count},
-           {"l", host.terms.admission.max.memory.count},
+           {"u", given_by(pool, host).count},
+           {"need", needed_on(pool, host).count},
+           {"l", memory_for_vms(pool, host).count},
            {"v", Json::array()}};
   const PowerProfile& profile = host.actor.profile();
   if (profile.powers_off()) out["o"] = profile.up_takes.count();

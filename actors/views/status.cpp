@@ -4,6 +4,7 @@
 #include "actors/policy/rules.h"
 #include "actors/pool/blockers.h"
 #include "actors/pool/inhibited.h"
+#include "actors/pool/memory.h"
 #include "actors/pool/migration_facts.h"
 #include "actors/pool/vm_lookup.h"
 
@@ -104,6 +105,8 @@ api::HostStatus host_status(Instant now, const Pool& pool, const Host& host) {
   out.allocated = bounded(host.use.memory);
   out.memory_used = bounded(pool.memory_of(host));
   out.memory_limit = bounded(host.terms.admission.max.memory);
+  out.memory_given = bounded(given_by(pool, host));
+  out.memory_needed = bounded(needed_on(pool, host));
   out.vms = std::ssize(host.use.residents);
   out.needed_by = Pool::needed_by(host);
   out.maintenance = host.actor.in_maintenance();
@@ -258,6 +261,11 @@ api::VmStatus vm_status(Instant now, const Reconciler& reconciler, const VmId& i
   out.last_error = vm.last_error;
   out.vcpus = bounded(vm.vcpus);
   out.max_memory = bounded(vm.max_memory);
+  const ports::GuestMemory guest = host.load.guest(id);
+  if (guest.balloon > Kib{}) out.balloon = guest.balloon;
+  if (guest.need > Kib{}) out.need = guest.need;
+  if (std::string why = why_not_reclaimed(pool, id); !why.empty())
+    out.why_not_reclaimed = std::move(why);
   if (!vm.actor.target().text.empty())
     out.target = vm.actor.target();
   else if (const auto ends = ends_of(pool.inventory.at(id)))  // somebody else migrates it

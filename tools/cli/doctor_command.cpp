@@ -57,6 +57,19 @@ void add_last_errors(const Loaded& config, std::vector<Row>& rows) {
     row.last_error = errors[row.vm];
 }
 
+// Only a guest's reports show whether it has a driver, so this needs the controller.
+void add_advice_on_memory(const Loaded& config, std::vector<std::string>& out) {
+  if (!config.settings.reclaim && !config.settings.dry_run) return;
+  const auto status = ask(config.drivers.tail_socket(), api::GetStatus{});
+  if (!status.ok() || !may_reclaim(config.settings)) return;
+  std::map<std::string, std::string> names;
+  for (const api::VmStatus& vm : status.value().vms)
+    if (vm.why_not_reclaimed) names[*vm.why_not_reclaimed] += ' ' + actors::as_name(vm.name);
+  for (const auto& [why, vms] : names)
+    out.push_back(
+        fmt::format("`memory.reclaim` takes nothing from:{}\n  why: {}", actors::clean(vms), why));
+}
+
 std::vector<std::string> advice_on_setup(const Loaded& config) {
   const auto read = drivers::config::read_members(config.drivers.state_dir);
   const auto members = read.ok() ? read.value() : drivers::config::Members{};  // load() has checked
@@ -117,6 +130,7 @@ PoolSeen look(const Loaded& config, const doctor::Subjects& subjects, reactor::D
   loop.run();
   out.advice = advice_on_setup(config);
   add_advice_on_failover(config, out.advice);
+  add_advice_on_memory(config, out.advice);
   if (config.settings.manager) add_advice_on_cloud(config, out);
   for (std::size_t i = 0; i < out.hosts.size(); ++i)
     if (const auto& info = out.hosts[i].info; info && info->facts)

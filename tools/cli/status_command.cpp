@@ -30,12 +30,24 @@ std::string time_of(std::optional<reactor::Duration> time) {
   return time ? age_text(*time) : "-";
 }
 
-// The memory that counts as used, and how much the host admits: "5.0/15.5".
-std::string memory_column(const api::HostStatus& host) {
-  const auto gib = [](actors::Kib memory) { return static_cast<double>(memory.count) / (1 << 20); };
+std::string gib_on(const api::HostStatus& host, actors::Kib memory) {
+  constexpr std::int64_t kGib = 1 << 20;
   if (host.memory_limit == actors::Kib{}) return "-";
-  return fmt::format("{0:.{2}f}/{1:.{2}f}", gib(host.memory_used), gib(host.memory_limit),
-                     gib(host.memory_limit) < 100 ? 1 : 0);
+  return fmt::format("{:.{}f}", static_cast<double>(memory.count) / kGib,
+                     host.memory_limit.count < 100 * kGib ? 1 : 0);
+}
+
+// What the host has given out, and how much it admits: "5.0/15.5".
+std::string memory_column(const api::HostStatus& host) {
+  return host.memory_limit == actors::Kib{}
+             ? "-"
+             : gib_on(host, host.memory_given) + '/' + gib_on(host, host.memory_limit);
+}
+
+std::string memory_column(const api::VmStatus& vm) {
+  const std::string given =
+      vm.balloon ? std::to_string((vm.max_memory - *vm.balloon).count / 1024) + '/' : "";
+  return fmt::format("{}{} MiB", given, vm.max_memory.count / 1024);
 }
 
 // At most four characters: 999, 1.2k, 34M.
@@ -111,14 +123,15 @@ class StatusPrinter {
   void print(const HostList& list) const {
     const bool roles = !list.hosts.empty() && list.hosts.front().role;
     TextTable rows{{"HOST", roles ? "ROLE" : "", "STATE", ">SINCE", ">CORES", ">LOAD",
-                    ">MEMORY GiB", ">VMS", if_wide(">NET IN/OUT"), if_wide(">DISK R/W"),
+                    ">MEMORY GiB", ">NEEDED", ">VMS", if_wide(">NET IN/OUT"), if_wide(">DISK R/W"),
                     if_wide("TICKETS"), "WAITS FOR"}};
     for (const api::HostStatus& host : list.hosts) {
       const api::HostAdmission& tickets = host.admission;
       rows.push_back(
           {host.name.text, host.role ? word_of(*host.role) : "", word_of(host.state),
            age_text(host.age), cores(host.cpu) + '/' + cores(host.capacity), percent(host.load_pct),
-           memory_column(host), std::to_string(host.vms), net_column(host), disk_column(host),
+           memory_column(host), gib_on(host, host.memory_needed), std::to_string(host.vms),
+           net_column(host), disk_column(host),
            fmt::format("{}/{} out, {} wait", tickets.tickets_out, tickets.tickets, tickets.waiting),
            waits_column(host, host.waits)});
     }
@@ -235,9 +248,8 @@ class StatusPrinter {
                     if_wide(">DISK R/W"), "GOES TO", "WAITS FOR"}};
     for (const api::VmStatus& vm : vms)
       rows.push_back({shown_name(vm.name, vm.id), vm.host.text, word_of(vm.state), age_text(vm.age),
-                      cores(vm.cpu), fmt::format("{} MiB", vm.max_memory.count / 1024),
-                      net_column(vm), disk_column(vm), vm.target ? vm.target->text : "",
-                      waits_column(vm, vm.waits)});
+                      cores(vm.cpu), memory_column(vm), net_column(vm), disk_column(vm),
+                      vm.target ? vm.target->text : "", waits_column(vm, vm.waits)});
     table(rows);
   }
 
