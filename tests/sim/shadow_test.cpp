@@ -61,9 +61,10 @@ struct DryRun {
   void restart(const Savings& earlier) {
     Savings read;
     REQUIRE(actors::from_json_text(actors::json_text(earlier), read));
-    shadow.emplace(read, [this](const actors::Change& line) {
-      tail += line.name + ": " + to_text(line.reason) + '\n';
-    });
+    shadow.emplace(read, real.reconciler().pool().settings.reclaim,
+                   [this](const actors::Change& line) {
+                     tail += line.name + ": " + to_text(line.reason) + '\n';
+                   });
   }
   const Savings& run_for(Duration time) {
     for (const Instant end = now + time; now < end;) {
@@ -115,15 +116,16 @@ TEST_CASE("shadow: the tail has each move once, and none to a host without room"
   CHECK(std::ranges::count(dry.tail, '\n') == 2);
   CHECK(dry.tail.find("dry run: nemuri would migrate it from h") != std::string::npos);
   CHECK(dry.tail.find("dry run: nemuri would put it to sleep by suspend") != std::string::npos);
-  CHECK(dry.limits() ==
-        "memory is the limit: the VMs need 2 hosts for it, but only 1 for CPU; "
-        "`pack.memory_overcommit: 150%` would free up to 1 host\n");
+  CHECK(dry.limits() == "memory is the limit: the VMs need 2 hosts for it, but only 1 for CPU\n");
 }
 
-TEST_CASE("shadow: the advised overcommit frees the host") {
-  DryRun dry{kThree, {{"vms.vm{n}.memory", "4GiB"}, {"conf.pack.memory_overcommit", "150%"}}};
-  CHECK(dry.run_for(10min).asleep.size() == 2);
-  CHECK(dry.limits().empty());
+TEST_CASE("shadow: with balloons another host sleeps, also after a restart") {
+  DryRun dry{kThree, {{"vms.vm{n}.memory", "4GiB"}, {"conf.memory.reclaim", "true"}}};
+  const Savings before = dry.run_for(20min);
+  CHECK(before.asleep.size() == 2);
+  CHECK(before.donors.at(0) == "vm0 2.0 GiB");
+  dry.restart(before);
+  CHECK(dry.run_for(10min).migrations == before.migrations);
 }
 
 TEST_CASE("shadow: it names the VMs and settings that keep hosts awake") {

@@ -50,6 +50,7 @@ class DryRun(RunningPool):
         self.assertEqual(self.run_.wait(LIMIT), 0)
         self.configure(dry_run="true")
         self.assertRegex(self.energy(), r"(?s)would have saved +[0-9.]+ Wh  [0-9.]+ EUR.*migrations +1\n.*VM tied2 keeps h2")
+        self.assertRegex(self.energy(), r"With `memory.reclaim: true`:\nwould have saved +[0-9.]+ Wh")
         before = self.savings()
         self.run_real()
         self.assertEqual(self.savings(), before)

@@ -72,21 +72,31 @@ void print_pool(const Joules& all, const drivers::EnergySettings& settings) {
              std::min(share(saved, max), kPercent));
 }
 
-void print_dry_run(const experiments::Savings& savings, const drivers::EnergySettings& settings) {
+void print_dry_run(const daemon::DryRunReport& savings, const drivers::EnergySettings& settings) {
   fmt::print(
       "This is a dry run since {:%Y-%m-%d %H:%M}. If nemuri had acted for the {} that it "
       "watched:\n",
-      fmt::localtime(savings.since.count() / 1'000), age_text(savings.covered));
+      fmt::localtime(savings.since.count() / 1'000),
+      age_text(std::chrono::seconds{savings.covered_s}));
   print_row("all hosts awake", savings.all_awake_j, settings);
   print_row("would have used", savings.used_j, settings);
-  print_row("would have saved", savings.saved_j(), settings,
-            fmt::format("  {} %", share(savings.saved_j(), savings.all_awake_j)));
+  print_row("would have saved", savings.saved_j, settings,
+            fmt::format("  {} %", share(savings.saved_j, savings.all_awake_j)));
   fmt::print("{:<20}{:>14}\n{:<20}{:>14}\n", "migrations", savings.migrations, "sleeps of hosts",
              savings.sleeps);
-  const auto limits = savings.main_limits();
+  if (const auto& other = savings.other) {
+    fmt::print("\nWith `memory.reclaim: {}`:\n", other->reclaim);
+    print_row("would have saved", other->saved_j, settings,
+              fmt::format("  {} %", share(other->saved_j, savings.all_awake_j)));
+    fmt::print("{:<20}{:>14}\n", "migrations", other->migrations);
+    if (!other->donors.empty()) fmt::print("\nThese VMs can give most memory:\n");
+    for (const std::string& vm : other->donors)
+      fmt::print("  {}\n", actors::clean(vm));
+  }
+  const auto& limits = savings.limits;
   if (!limits.empty()) fmt::print("\nWhat prevents more, and for how much of the time:\n");
   for (const auto& limit : limits)
-    fmt::print("{:>4} %  {}\n", share(limit.lasted.count(), savings.covered.count()),
+    fmt::print("{:>4} %  {}\n", share(limit.lasted_s, savings.covered_s),
                actors::clean(limit.text));
   fmt::print(
       "\nThis is a simulation with your real loads. `nemuri energy --by host` shows what the hosts "
@@ -130,10 +140,10 @@ EnergyUse use_of(const Joules& joules) {
   return out;
 }
 
-void print_json(const Use& use, const Use& vms, const std::optional<experiments::Savings>& savings,
-                const drivers::EnergySettings& settings) {
+void print_json(const Use& use, const Use& vms,
+                const std::optional<daemon::DryRunReport>& savings) {
   EnergyReport out{use_of(use.pool)};
-  if (savings) out.dry_run = daemon::savings_view(*savings, settings);
+  out.dry_run = savings;
   for (const auto& [host, joules] : use.hosts)
     out.hosts[host] = use_of(joules);
   for (const auto& [vm, joules] : vms.hosts)
@@ -189,7 +199,9 @@ int print_energy(const EnergyOptions& options) {
   if (!config) return kBadUsage;
   const std::string folder = config->drivers.state_dir + "/energy";
   const reactor::Duration since{options.since_ms};
-  const auto savings = daemon::read_savings(config->drivers.state_dir);
+  std::optional<daemon::DryRunReport> savings;
+  if (const auto both = daemon::read_savings(config->drivers.state_dir))
+    savings = savings_view(*both, config->settings.reclaim, config->drivers.energy);
   if (savings && options.by == "pool" && !options.json && !options.csv) {
     print_dry_run(*savings, config->drivers.energy);
     return 0;
@@ -205,7 +217,7 @@ int print_energy(const EnergyOptions& options) {
   if (by_vm && vms.hosts.empty())
     return fail("energy", "no figures of VMs yet; they are written at the end of each hour");
   if (options.json)
-    print_json(use, vms, savings, config->drivers.energy);
+    print_json(use, vms, savings);
   else if (options.csv)
     print_csv(by_vm ? vms.hosts : use.hosts);
   else

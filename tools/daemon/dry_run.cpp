@@ -39,55 +39,63 @@ void DryRun::second() {
   const actors::Reconciler& reconciler = controller_.reconciler();
   if (!reconciler.leads()) return;
   if (!reconciler.pool().settings.dry_run) return end();
-  if (!shadow_) begin();
-  shadow_->second(loop_.now(), reconciler.pool());
+  if (!without_) begin();
+  without_->second(loop_.now(), reconciler.pool());
+  if (may_reclaim(reconciler.pool().settings)) with_->second(loop_.now(), reconciler.pool());
   if (loop_.now() >= save_at_) save();
 }
 
+// The tail shows what would happen with the present settings.
 void DryRun::begin() {
-  const auto earlier = read_savings(state_dir_);
-  shadow_.emplace(earlier.value_or(experiments::Savings{.since = wall_clock()}),
-                  [this](const actors::Change& change) {
-                    actors::JournalEntry entry;
-                    entry.t = loop_.now();
-                    entry.wall = wall_clock();
-                    tail_(tail_line(entry, change));
-                  });
+  const auto tail_if = [this](bool reclaim) {
+    return [this, reclaim](const actors::Change& change) {
+      actors::JournalEntry entry;
+      entry.t = loop_.now();
+      entry.wall = wall_clock();
+      if (reclaim == reclaims()) tail_(tail_line(entry, change));
+    };
+  };
+  const BothSavings earlier =
+      read_savings(state_dir_).value_or(BothSavings{{wall_clock()}, {wall_clock()}});
+  without_.emplace(earlier.without, false, tail_if(false));
+  with_.emplace(earlier.with, true, tail_if(true));
   save_at_ = {};
 }
 
 // The next dry run counts from its own start.
 void DryRun::end() {
   if (std::exchange(save_at_, reactor::Instant::max()) == reactor::Instant::max()) return;
-  shadow_.reset();
+  without_.reset();
+  with_.reset();
   std::error_code none;
   remove(savings_file(state_dir_), none);
 }
 
 void DryRun::save() {
-  if (!shadow_) return;
+  if (!without_) return;
   save_at_ = loop_.now() + std::chrono::minutes{1};
   const std::filesystem::path file = savings_file(state_dir_);
   mkdir(file.parent_path().c_str(), 0750);
-  const auto written = sim::write_file(file, actors::json_text(shadow_->savings()) + '\n');
+  const auto written = sim::write_file(file, actors::json_text(savings()) + '\n');
   if (!std::exchange(saving_fails_, !written.ok()) && saving_fails_)
     drivers::log::error("the savings of the dry run cannot be saved: {}", written.error().detail);
 }
 
 std::optional<DryRunReport> DryRun::view() const {
-  if (!shadow_) return std::nullopt;
-  return savings_view(shadow_->savings(), settings_.energy);
+  if (!without_) return std::nullopt;
+  return savings_view(savings(), reclaims(), settings_.energy);
 }
 
-std::optional<experiments::Savings> read_savings(const std::string& state_dir) {
+std::optional<BothSavings> read_savings(const std::string& state_dir) {
   std::string text;
   std::getline(std::ifstream{savings_file(state_dir)}, text);
-  experiments::Savings out;
-  const auto in_range = [](std::int64_t value) { return value >= 0 && value < 1LL << 52; };
-  if (!actors::from_json_text(text, out) ||
-      !std::ranges::all_of(
-          std::array{out.since.count(), out.covered.count(), out.all_awake_j, out.used_j},
-          in_range))
+  BothSavings out;
+  const auto in_range = [](const experiments::Savings& one) {
+    const auto [min, max] =
+        std::minmax({one.since.count(), one.covered.count(), one.all_awake_j, one.used_j});
+    return min >= 0 && max < 1LL << 52;
+  };
+  if (!actors::from_json_text(text, out) || !in_range(out.without) || !in_range(out.with))
     return std::nullopt;
   return out;
 }
@@ -105,14 +113,18 @@ std::string cost(std::int64_t joules, const drivers::EnergySettings& settings) {
   return out;
 }
 
-DryRunReport savings_view(const experiments::Savings& savings,
+DryRunReport savings_view(const BothSavings& both, bool reclaims,
                           const drivers::EnergySettings& settings) {
+  const experiments::Savings& savings = reclaims ? both.with : both.without;
+  const experiments::Savings& other = reclaims ? both.without : both.with;
   DryRunReport out{savings.since,       savings.covered.count() / 1'000,
                    savings.all_awake_j, savings.used_j,
                    savings.saved_j(),   savings.migrations,
                    savings.sleeps};
   if (const std::string text = cost(savings.saved_j(), settings); !text.empty())
     out.saved_cost = text.substr(2);
+  if (other.covered > reactor::Duration{})
+    out.other = {!reclaims, other.saved_j(), other.migrations, both.with.donors};
   for (const auto& limit : savings.main_limits())
     out.limits.push_back({limit.text, limit.lasted.count() / 1'000});
   return out;

@@ -1,4 +1,4 @@
-// Runs the shadow of a dry run beside the controller, and keeps its figures in one file.
+// Runs the two shadows of a dry run beside the controller, and keeps their figures in one file.
 #pragma once
 
 #include <optional>
@@ -20,6 +20,18 @@ struct SavingLimit {
   }
 };
 
+/// The saving if `memory.reclaim` had its other value.
+struct OtherSaving {
+  bool reclaim = false;  ///< that value
+  std::int64_t saved_j = 0;
+  std::int64_t migrations = 0;
+  std::vector<std::string> donors{};  ///< the VMs that can give most memory, for people
+  static void fields(auto& archive, auto& self) {
+    archive("reclaim", self.reclaim)("saved_j", self.saved_j)("migrations", self.migrations);
+    archive("donors", self.donors);
+  }
+};
+
 /// What nemuri would have saved.
 struct DryRunReport {
   reactor::Duration since{};     ///< when the dry run began, since 1970
@@ -31,10 +43,21 @@ struct DryRunReport {
   std::int64_t sleeps = 0;
   std::vector<SavingLimit> limits{};        ///< the most important first
   std::optional<std::string> saved_cost{};  ///< money and CO2, for people
+  std::optional<OtherSaving> other{};
   static void fields(auto& archive, auto& self) {
     archive("since_ms", self.since)("covered_s", self.covered_s)("all_awake_j", self.all_awake_j);
     archive("used_j", self.used_j)("saved_j", self.saved_j)("migrations", self.migrations);
     archive("sleeps", self.sleeps)("limits", self.limits)("saved_cost", self.saved_cost);
+    archive("other", self.other);
+  }
+};
+
+/// The figures without and with `memory.reclaim`.
+struct BothSavings {
+  experiments::Savings without{}, with{};
+  static void fields(auto& archive, auto& self) {
+    experiments::Savings::fields(archive, self.without);
+    archive("with_reclaim", self.with);
   }
 };
 
@@ -52,6 +75,8 @@ class DryRun {
 
  private:
   void second();
+  bool reclaims() const { return controller_.reconciler().pool().settings.reclaim; }
+  BothSavings savings() const { return {without_->savings(), with_->savings()}; }
   void begin();
   void end();
   void save();
@@ -61,16 +86,16 @@ class DryRun {
   const std::string state_dir_;
   const actors::Controller& controller_;
   std::function<void(const api::TailLine&)> tail_;
-  std::optional<experiments::Shadow> shadow_;
+  std::optional<experiments::Shadow> without_, with_;  ///< `memory.reclaim`
   reactor::Instant save_at_{};
   bool saving_fails_ = false;
   reactor::Timer timer_;
 };
 
 /// The figures of the pool's dry run. None: there is no dry run, or its file is damaged.
-std::optional<experiments::Savings> read_savings(const std::string& state_dir);
+std::optional<BothSavings> read_savings(const std::string& state_dir);
 /// For `nemuri energy --json` and the live page.
-DryRunReport savings_view(const experiments::Savings& savings,
+DryRunReport savings_view(const BothSavings& both, bool reclaims,
                           const drivers::EnergySettings& settings);
 inline constexpr double kJoulesPerKwh = 3.6e6;
 /// The price and the CO2 of this energy, if the settings give them: "  1.98 EUR  2.50 kg CO2".

@@ -62,12 +62,15 @@ function showFigures(pool) {
 function showSavings(savings) {
   find("today").hidden = Boolean(savings);
   find("would").hidden = !savings;
-  find("limits").hidden = !savings?.limits.length;
+  find("limits").hidden = !savings?.limits.length && !savings?.other?.donors.length;
   if (!savings) return;
   say("would-save", kwh(Math.max(savings.saved_j, 0)));
   say("would-share", [percent(Math.max(savings.saved_j, 0), savings.all_awake_j), savings.saved_cost].filter(Boolean).join(", "));
   say("would-move", `with ${count(savings.migrations, "migration")} in ${age(savings.covered_s * 1000)}, simulated`);
-  say("limit-lines", savings.limits.map((limit) => `${percent(limit.lasted_s, savings.covered_s)} of the time: ${limit.text}`).join("\n"));
+  const lines = savings.limits.map((limit) => `${percent(limit.lasted_s, savings.covered_s)} of the time: ${limit.text}`), other = savings.other;
+  if (other?.donors.length)
+    lines.push(`With memory.reclaim: ${other.reclaim}, it would save ${percent(Math.max(other.saved_j, 0), savings.all_awake_j)}. These VMs can give most: ${other.donors.join(", ")}`);
+  say("limit-lines", lines.join("\n"));
 }
 
 // ---- hosts and VMs
@@ -90,7 +93,7 @@ function hostBox(name) {
   make(title, "span").textContent = name;
   const known = { box, state: make(title, "small"), power: make(title, "small"),
                   load: makeGauge(gauges, "CPU", "load", "CPU in use"),
-                  memory: makeGauge(gauges, "Memory", "memory", "Memory that the VMs have or use, of the most that nemuri admits here"),
+                  memory: makeGauge(gauges, "Memory", "memory", "Memory that the host has given to its VMs, and what their guests need"),
                   vms: make(box, "div", "vms"), why: make(box, "p", "why") };
   explainOnClick(box, name);
   hosts.set(name, known);
@@ -103,7 +106,7 @@ function showHost(host) {
   known.state.textContent = `${(host.o !== undefined && OF_POWEROFF[host.s]) || host.s.replace("_", " ")} ${age(host.f)}`;
   known.power.textContent = host.w === undefined ? "" : (host.e ? "~" : "") + watts(host.w);
   showGauge(known.load, host.c, host.s === "awake" ? host.m : 0, percent(host.c, host.m));
-  showGauge(known.memory, host.u, host.l, `${gib(host.u)} of ${gib(host.l)} GiB`);
+  showGauge(known.memory, host.u, host.l, `${gib(host.u)} of ${gib(host.l)} GiB${host.need < host.u ? `, ${gib(host.need)} needed` : ""}`);
   known.why.textContent = known.why.title = host.y || (host.o && host.s === "waking" ? `a boot takes about ${age(host.o)}` : "");
   for (const vm of host.v) showVm(known, host, vm);
 }

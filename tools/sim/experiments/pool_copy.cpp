@@ -7,6 +7,7 @@
 #include "actors/base/json_text.h"
 #include "actors/pool/blockers.h"
 #include "actors/pool/inhibited.h"
+#include "actors/pool/memory.h"
 
 namespace experiments {
 
@@ -136,6 +137,11 @@ drivers::sim::VmModel PoolCopy::model_of(reactor::Instant now, const actors::Poo
   if (!fills_memory(vm))
     out.resident_pct = std::clamp<std::int64_t>(
         plausible(real.memory_to_copy(id).count).count * 100 / out.memory.count, 1, 100);
+  using drivers::sim::BalloonModel;
+  if (!why_not_reclaimed(real, id).empty())
+    out.balloon = BalloonModel::none;
+  else if (vm.requirements->balloon == actors::ports::BalloonKind::autodeflate)
+    out.balloon = BalloonModel::autodeflate;
   if (vm.requirements) out.labels = vm.requirements->labels;
   if (why_pinned(now, real, id) || why_none_leaves(real, vm.actor.host()))
     out.labels.emplace_back(actors::ports::kLeaveAlone);

@@ -66,7 +66,8 @@ struct Shadow::Run {
   sim::World& world() { return simulation->models().world(); }
 };
 
-Shadow::Shadow(Savings earlier, Tail tail) : savings_(std::move(earlier)), tail_(std::move(tail)) {}
+Shadow::Shadow(Savings earlier, bool reclaim, Tail tail)
+    : savings_(std::move(earlier)), reclaim_(reclaim), tail_(std::move(tail)) {}
 Shadow::~Shadow() = default;
 
 void Shadow::second(reactor::Instant now, const actors::Pool& real) {
@@ -81,6 +82,7 @@ void Shadow::second(reactor::Instant now, const actors::Pool& real) {
   book();
   if (run_->age % kBetweenReviews != reactor::Duration{}) return;
   note_places();
+  note_donors();
   note_limits(now, real);
 }
 
@@ -102,7 +104,10 @@ void Shadow::begin_run(reactor::Instant now, const actors::Pool& real) {
     savings_.asleep.clear();
   }
   run_.reset(new Run{PoolCopy{real}});
-  const sim::Scenario scenario = run_->copy.scenario(now, real, savings_.places, savings_.asleep);
+  sim::Scenario scenario = run_->copy.scenario(now, real, savings_.places, savings_.asleep);
+  scenario.settings.reclaim = reclaim_;
+  for (sim::VmModel& vm : scenario.vms)
+    vm.had_balloon = reclaim_ && !savings_.places.empty() && vm.balloon != sim::BalloonModel::none;
   run_->simulation.emplace(
       scenario,
       SimulationOptions{.journal = false, .changed = [this](const auto& line) { read(line); }});
@@ -134,6 +139,8 @@ void Shadow::follow_vm(reactor::Instant now, const actors::Pool& real, const act
   if ((vm + static_cast<std::size_t>(run_->age / kShadowStep)) % kStepsBetweenModels == 0)
     world.remodel(vm, run_->copy.model_of(now, real, id));
   world.want(vm, wanted_cpu(host->second, id, world.vms()[vm].model.vcpus));
+  if (const actors::Kib need = host->second.load.guest(id).need; reclaim_ && need > actors::Kib{})
+    world.need(vm, {.need = need});
   if (known && world.vms()[vm].on.empty()) start_vm(vm, actor.host());
 }
 
@@ -181,6 +188,19 @@ void Shadow::note_places() {
     if (!vm.on.empty()) savings_.places[vm.id] = world.hosts()[vm.on.front()].model.plan.name;
   for (const sim::Host& host : world.hosts())
     if (host.power == sim::HostPower::asleep) savings_.asleep.insert(host.model.plan.name);
+}
+
+void Shadow::note_donors() {
+  constexpr std::size_t kMax = 5;
+  std::set<std::pair<actors::Kib, std::string>> largest;
+  for (const auto& [id, vm] : run_->pool().vms) {
+    if (vm.reclaimable > actors::Kib{}) largest.emplace(-vm.reclaimable, vm.name);
+    if (largest.size() > kMax) largest.erase(std::prev(largest.end()));
+  }
+  savings_.donors.clear();
+  for (const auto& [less, name] : largest)
+    savings_.donors.push_back(fmt::format("{} {:.1f} GiB", actors::as_name(name),
+                                          static_cast<double>(-less.count) / (1 << 20)));
 }
 
 // Forgets the limits that have ended and were rare, so that VMs that come and go do not pile up.

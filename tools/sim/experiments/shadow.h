@@ -28,6 +28,7 @@ struct Savings {
   std::int64_t all_awake_j = 0, used_j = 0;
   std::int64_t migrations = 0, sleeps = 0;
   std::map<actors::Id<Limit>, Limit> limits{};  ///< by a key that stays when the text changes
+  std::vector<std::string> donors{};  ///< the VMs that can give most memory: "web1 8.0 GiB"
   // With these two, the next shadow continues where this one was.
   std::map<actors::VmId, actors::HostId> places{};
   std::set<actors::HostId> asleep{};
@@ -40,7 +41,7 @@ struct Savings {
     archive("since_ms", self.since)("covered_ms", self.covered);
     archive("all_awake_j", self.all_awake_j)("used_j", self.used_j);
     archive("migrations", self.migrations)("sleeps", self.sleeps)("limits", self.limits);
-    archive("places", self.places)("asleep", self.asleep);
+    archive("places", self.places)("asleep", self.asleep)("donors", self.donors);
   }
 };
 
@@ -49,7 +50,8 @@ class Shadow {
   /// Gets a line for the tail for each migration, sleep and wake.
   using Tail = std::function<void(const actors::Change&)>;
 
-  Shadow(Savings earlier, Tail tail);
+  /// `reclaim` replaces `memory.reclaim` of the real pool.
+  Shadow(Savings earlier, bool reclaim, Tail tail);
   ~Shadow();
 
   /// Simulates one second. `now` is on the clock of the real pool.
@@ -67,10 +69,12 @@ class Shadow {
   void end_vms(const actors::Pool& real);
   void book();
   void note_places();
+  void note_donors();
   void note_limits(reactor::Instant now, const actors::Pool& real);
   void read(const actors::Change& line);
 
   Savings savings_;
+  bool reclaim_;
   Tail tail_;
   reactor::Duration waited_{};  ///< for the real hosts to report
   std::unique_ptr<Run> run_;
