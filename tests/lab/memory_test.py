@@ -1,30 +1,70 @@
 #!/usr/bin/python3
-"""Guests were given more memory than their host has, and begin to use it: one of them leaves before the host runs out."""
+"""Real guests whose caches are full. Two fit on a host, or three with balloons."""
+import re
+import time
 import unittest
 
+from lab import SHARED, until
 from pool import PoolTest
 
-HOST_MIB, GUEST_MIB, RESERVE_MIB = 1000, 256, 300
-GROWS_MIB_S, GROWN_MIB = 40, 180
-USED = {"pack": {"memory_overcommit": "200%"},
-        "admission": {"memory_reserve": f"{RESERVE_MIB}MiB"}}
+HOST_MIB, GUEST_MIB = 2200, 768
+RESERVES = {"window": "2s", "hold": {"default": "5s"}, "admission": {"memory_reserve": "600MiB"}}
+DATA = (f"<disk type='file'><driver name='qemu' type='raw' cache='none'/><source file='{SHARED}/data'/>"
+        "<target dev='vdb' bus='virtio'/><readonly/></disk>")
 
 
-class Overcommitted(PoolTest):
-    hosts, guests = 2, ["vm0", "vm1", "vm2", "vm3"]
-    host_options, guest_options = ["--memory", str(HOST_MIB)], ["--memory", str(GUEST_MIB)]
+def boot(lab, devices="", **places):
+    lab("in", "h1", "sh", "-c", f"[ -e {SHARED}/data ] || yes | dd of={SHARED}/data bs=1M count={GUEST_MIB} iflag=fullblock oflag=direct")
+    for vm, host in places.items():
+        lab("guest", host, vm, "--memory", str(GUEST_MIB), "--persistent", "--device", DATA + devices)
 
-    def test_a_host_short_of_memory_is_relieved_and_no_guest_is_killed(self):
-        self.run_pool(USED)
-        self.settled()
-        for vm in ("vm0", "vm1"):
-            self.lab.load(vm, 10, GROWS_MIB_S, GROWN_MIB)
-        leaves = self.wait(actor="vm", to="waiting", text="of free memory")
-        self.wait(actor="vm", name=leaves["name"], text="migrated to h2", after=leaves)
-        self.report(leaves["text"])
-        for vm in self.guests:
+
+class Memory(PoolTest):
+    hosts, guests, host_options = 2, [], ["--memory", str(HOST_MIB), "--storage", "--capacity", "4"]
+
+    def mib(self, vm, figure):
+        return int(re.search(rf"{figure} (\d+)", self.virsh(self.lab("where", vm), "dommemstat", vm))[1]) >> 10
+
+    def state_of(self, host):
+        return next(one["state"] for one in self.controller.status()["hosts"] if one["name"] == host)
+
+    def verify(self):
+        for vm in ("vm0", "vm1", "vm2"):
             self.assertIn("bad_pages=0", self.lab("verify", vm))
         self.replay()
+
+    def test_with_default_settings_a_full_host_is_relieved(self):
+        boot(self.lab, vm0="h1", vm1="h1", vm2="h1")
+        self.run_pool(RESERVES)
+        until(lambda: self.state_of("h2") == "asleep", 90, "h2 sleeps")
+        for vm in ("vm0", "vm1", "vm2"):
+            self.lab.load(vm, 10, 15, 420)
+        leaves = self.wait(actor="vm", to="waiting", text="short of memory")
+        self.wait(actor="vm", name=leaves["name"], text="migrated to h2", after=leaves)
+        self.verify()
+
+    def test_guests_are_squeezed_onto_one_host_until_one_needs_its_memory(self):
+        boot(self.lab, vm0="h1", vm1="h1", vm2="h2")
+        for vm in ("vm0", "vm1", "vm2"):
+            self.lab("cache", vm)
+            self.assertGreater(self.mib(vm, "rss"), GUEST_MIB * 0.9)
+        self.run_pool({**RESERVES, "memory": {"reclaim": True}})
+        until(lambda: self.state_of("h2") == "asleep", 400, "h2 sleeps")
+        self.report(str([{one: self.mib(vm, one) for one in ("actual", "rss", "usable")} for vm in ("vm0", "vm1", "vm2")]))
+        self.assertIn(f">{GUEST_MIB << 10}</currentMemory>", self.virsh("h1", "dumpxml", "--inactive", "vm2"))
+
+        for vm in self.controller.status()["vms"]:
+            self.assertLess(vm["need_kib"], vm["max_memory_kib"] - vm["balloon_kib"])
+
+        self.lab("agent", "h1", "kill")
+        self.lab("agent", "h1", "start")
+        time.sleep(10)
+        mark = self.tail.mark()
+        self.lab.load("vm2", 20, 30, 520)
+        self.wait(actor="vm", text="migrated to h2", after=mark)
+        until(lambda: all(self.mib(vm, "actual") == GUEST_MIB for vm in ("vm0", "vm1", "vm2")), 60, "all have their memory back")
+        until(lambda: self.mib("vm2", "usable") < GUEST_MIB - 520, 60, "vm2 uses it")
+        self.verify()
 
 
 if __name__ == "__main__":

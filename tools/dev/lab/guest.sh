@@ -109,6 +109,7 @@ emulation_features() {
 guest_xml() {
   local name=$1 memory=$2 devices=$3 settings=$4 uuid
   uuid=$(uuid_of "$name")
+  [[ $devices = *'<memballoon'* ]] || devices+="<memballoon model='virtio'><stats period='2'/></memballoon>"
   cat <<XML
 <domain type='$(accelerator)'>
   <name>$name</name>
@@ -135,7 +136,6 @@ guest_xml() {
     <serial type='unix'>
       <source mode='bind' path='/run/$name.ctl'/><target port='1'/>
     </serial>
-    <memballoon model='virtio'><stats period='2'/></memballoon>
   </devices>
 </domain>
 XML
@@ -184,6 +184,10 @@ lab_verify() {
   reply=$(order "$1" verify) || exit 1
   echo "$reply"
   [[ ! "$reply" =~ (bad_pages|bad_blocks|disk_errors|broken_connections)=[1-9]|tcp=down ]]
+}
+
+lab_cache() {
+  order "$1" cache
 }
 
 lab_off() {

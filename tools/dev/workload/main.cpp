@@ -123,6 +123,16 @@ void keep_using(Device& device) {
   }).detach();
 }
 
+// Reads the second disk into the file cache. It stays open, or Linux would drop that cache.
+std::string fill_cache() {
+  static const int kDisk = open("/dev/vdb", O_RDONLY | O_CLOEXEC);
+  std::vector<char> block(1 << 20);
+  off_t mib = 0;
+  while (pread(kDisk, block.data(), block.size(), mib << 20) > 0)
+    ++mib;
+  return mib > 0 ? "ok read_mib=" + std::to_string(mib) : "err cannot read /dev/vdb";
+}
+
 class Devices {
  public:
   void start(const char* address) {
@@ -177,7 +187,9 @@ int main() {
   while (true) {
     const std::string order = read_order(port);
     if (order == "off") power_off(port);
-    if (!order.empty()) {
+    if (order == "cache") {
+      reply(port, fill_cache());
+    } else if (!order.empty()) {
       reply(port, worker.answer(order, workload::now_s()) + devices.answer(order));
     } else if (!worker.work(workload::now_s())) {
       worker.sleep(port);
