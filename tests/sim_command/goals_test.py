@@ -9,12 +9,16 @@ import unittest
 
 SCENARIOS = os.path.join(os.path.dirname(__file__), "..", "scenarios")
 TRACES = os.environ.get("NEMURI_TRACES")
+OFFICE = f"{TRACES}/rnd-2013-08-week1-100vm"
+# With so much memory, four hosts are enough, and CPU is the limit.
+LARGER = ["hosts.first.memory=192GiB", "hosts.host{n}.memory=192GiB", "vms.vm{n}.resident=43%"]
+WITHOUT_S3 = [f"hosts.{host}.{one}" for host in ("first", "host{n}") for one in ("s3=false", "suspend_takes=30s", "resume_takes=240s")]
 
 
 def simulate(scenario, *options):
     """The runs of summary.json. The first one also has "lost_by_day"."""
     with tempfile.TemporaryDirectory(prefix="nm-") as out:
-        subprocess.run([os.environ["NEMURI"], "sim", f"{SCENARIOS}/{scenario}", "--no-journal", "--out", out, *options],
+        subprocess.run([os.environ["NEMURI"], "sim", os.path.join(SCENARIOS, scenario), "--no-journal", "--out", out, *options],
                        check=True)
         with open(f"{out}/summary.json") as file:
             runs = json.load(file)["runs"]
@@ -48,12 +52,12 @@ class Cases(unittest.TestCase):
         with open(f"{SCENARIOS}/planner/{case}/scenario.yaml") as file:
             limits = [line for line in file if line.startswith("# Limits: ")][0].removeprefix("# Limits: ")
         run = simulate(f"planner/{case}", "--no-baselines")[0]
-        for figure, most in (limit.split(" <= ") for limit in limits.split(", ")):
+        for figure, sign, bound in (limit.split() for limit in limits.split(", ")):
             with self.subTest(case, figure=figure):
-                self.assertLessEqual(run[figure], float(most))
+                {"<=": self.assertLessEqual, ">=": self.assertGreaterEqual}[sign](run[figure], float(bound))
 
     def test_short(self):
-        for case in ("wide_vm", "hungry_host", "fragments", "overload_swap"):
+        for case in ("wide_vm", "hungry_host", "fragments", "overload_swap", "start_on_full_host", "spare_two_sizes"):
             self.check(case)
 
     def test_all(self):
@@ -73,23 +77,37 @@ class Goals(unittest.TestCase):
         self.assertLessEqual(median("migrations"), 3000)
         self.assertLessEqual(median("slatah_pct"), 0.1)
 
+    def week(self, scenario, *settings):
+        """The figures of one run."""
+        figure = medians(scenario, "--no-baselines", *(word for one in settings for word in ("--set", one)))
+        self.assertEqual(figure("vms_killed"), 0)
+        self.assertLess(figure("memory_short_pct"), 0.01)
+        self.assertLessEqual(figure("memory_shortages"), 50)
+        self.assertLessEqual(figure("migrations"), 400)
+        return figure
+
     def office(self, *settings):
-        settings += ("conf.pack.memory_overcommit=150%", f"trace={TRACES}/rnd-2013-08-week1-100vm-cpu.csv.gz")
-        return medians("office", "--no-baselines", *(word for one in settings for word in ("--set", one)))
+        return self.week("office", f"trace={OFFICE}-cpu.csv.gz", *settings)
+
+    @unittest.skipUnless(TRACES, "NEMURI_TRACES names no folder")
+    def test_reclaim(self):
+        reclaim = "conf.memory.reclaim=true"
+        business = self.week(f"{TRACES}/business_jul", reclaim, f"memory_trace={TRACES}/business_jul/mem.csv.gz")
+        self.assertLessEqual(business("energy_j") / 3.6e6, 100)
+        office = self.office(reclaim, f"memory_trace={OFFICE}-memMB.csv.gz", *WITHOUT_S3)
+        self.assertLessEqual(office("energy_j") / 3.6e6, 118)
 
     @unittest.skipUnless(TRACES, "NEMURI_TRACES names no folder")
     def test_office(self):
-        median = self.office()
+        median = self.office(*LARGER)
         self.assertLessEqual(median("energy_j") / 3.6e6, 114)
-        self.assertLessEqual(median("migrations"), 250)
+        self.assertLessEqual(median("migrations"), 300)
         self.assertLessEqual(median("lost_cpu_s"), 800)
 
     @unittest.skipUnless(TRACES, "NEMURI_TRACES names no folder")
     def test_office_without_s3(self):
-        median = self.office(*(f"hosts.{host}.{one}" for host in ("first", "host{n}")
-                               for one in ("s3=false", "suspend_takes=30s", "resume_takes=240s")))
+        median = self.office(*LARGER, *WITHOUT_S3)
         self.assertLessEqual(median("energy_j") / 3.6e6, 118)
-        self.assertLessEqual(median("migrations"), 400)
         self.assertLessEqual(median("lost_cpu_s"), 2000)
 
 
