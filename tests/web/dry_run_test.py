@@ -65,6 +65,10 @@ class DryRun(RunningPool):
         for text in texts:
             until(lambda: text in browser.run("return document.body.innerText"), text)
         self.assertNotIn("saved today", browser.run("return document.body.innerText").lower())
+        later = json.load(self.ask("/history"))["pool"]["savings"]
+        later["other"]["donors"] = ["free 2.0 GiB"]  # nemuri first watches a guest for minutes
+        self.assertRegex(browser.run("showSavings(arguments[0]); return document.body.innerText", later),
+                         r"With memory.reclaim: true, it would save \d+.*can give most: free 2.0 GiB")
         self.assertEqual(browser.console(), [])
 
     def configure(self, dry_run):

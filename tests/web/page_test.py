@@ -41,7 +41,8 @@ class Web(RunningPool):
 
     def check_memory_and_the_row_of_a_migration(self, browser):
         memory = browser.run("return [...document.querySelectorAll('.figure.memory')].map(one => one.textContent)")
-        self.assertEqual(sum(float(text.removesuffix(" of 15.5 GiB")) for text in memory), 9)
+        self.assertEqual(sum(float(text.split(" of 15.5 GiB")[0]) for text in memory), 9)
+        self.assertRegex(" ".join(memory), r"GiB, [0-9.]+ needed")
         rows = "return [...document.querySelectorAll('#lines li')].map(row => row.innerText.replace(/\\s+/g, ' '))"
         moved = until(lambda: [row for row in browser.run(rows) if " moved " in row], "a row shows the migration")
         self.assertRegex(moved[-1], r"vm \w+ moved (srv\d) → srv\d leaves \1, so that the host can sleep$")
