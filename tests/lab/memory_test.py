@@ -43,6 +43,21 @@ class Memory(PoolTest):
         self.wait(actor="vm", name=leaves["name"], text="migrated to h2", after=leaves)
         self.verify()
 
+    def test_if_no_vm_can_leave_the_growing_ones_wait_and_none_is_killed(self):
+        boot(self.lab, vm0="h1", vm1="h1", vm2="h1")
+        self.run_awake(RESERVES)
+        self.controller.command("maintenance", "h2")
+        for vm in ("vm0", "vm1", "vm2"):
+            self.lab.load(vm, 10, 15, 600)
+        until(lambda: "out_of_memory" in str(self.controller.status()["alerts"]) and "paused" in self.virsh("h1", "list"),
+              120, "the agent has paused a VM")
+        self.lab("agent", "h1", "kill")
+        self.lab("agent", "h1", "start")
+        self.controller.command("maintenance", "--end", "h2")
+        self.wait(actor="vm", text="migrated to h2")
+        until(lambda: "paused" not in self.virsh("h1", "list"), 60, "all VMs run again")
+        self.verify()
+
     def test_guests_are_squeezed_onto_one_host_until_one_needs_its_memory(self):
         boot(self.lab, vm0="h1", vm1="h1", vm2="h2")
         for vm in ("vm0", "vm1", "vm2"):

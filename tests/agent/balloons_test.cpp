@@ -1,0 +1,25 @@
+#include "tools/agent/balloons.h"
+
+#include "tests/agent/fake_kernel.h"
+#include "tests/vm_id.h"
+
+TEST_CASE("balloons: khugepaged leaves their holes open, but a dry run changes nothing") {
+  constexpr const char* kFile = "kernel/mm/transparent_hugepage/khugepaged/max_ptes_none";
+  constexpr actors::Kib kSize{1 << 20};
+  RunningLoop running;
+  const FakeKernel kernel;
+  kernel.write(kFile, "511\n");
+  tools::agent::AgentSettings settings;
+  settings.sys = settings.state_dir = kernel.sys();
+  settings.libvirt = "test:///default";
+  tools::agent::LocalLibvirt libvirt{running.loop, settings};
+  tools::agent::Balloons balloons{running.loop, settings, libvirt};
+  tools::agent::DomainList domains(1);
+  domains[0].guest = {vm_id("a"), kSize, actors::ports::own_size(kSize / 2)};
+  balloons.take({}, domains);
+  CHECK(kernel.read(kFile).starts_with("511"));
+  balloons.follow({.limit = kSize / 2});
+  balloons.take({}, domains);
+  CHECK(kernel.read(kFile).starts_with("0"));
+  REQUIRE(running.until([&] { return balloons.is_idle(); }));
+}
