@@ -54,8 +54,11 @@ def damaged_guests(pool):
 
 
 def tickets_out(pool):
-    return [f"a ticket is out: {host}" for host in pool.controller.status()["hosts"]
-            if host.get("admission", {}).get("tickets_out", 0)]
+    """A drain may begin after the pool has come to rest. Its VM rightly holds a ticket."""
+    status = pool.controller.status()
+    targets = [vm["target"] for vm in status["vms"] if vm["state"] in ("waiting", "moving")]
+    return [f"a ticket is out: {host}" for host in status["hosts"]
+            if host["admission"]["tickets_out"] > targets.count(host["name"])]
 
 
 # A Redis that was killed may have lost the last of what it had taken: a hole each, and no more. One that
