@@ -84,10 +84,24 @@ TEST_CASE("sim: a run leaves a table, a summary, its seconds, a journal and a re
     CHECK(ended.out.find(word) != std::string::npos);
   const Json runs = workspace.runs("result");
   REQUIRE(runs.size() == 1);
-  const std::vector<std::string> keys{
-      "seed",           "policy",     "migration",  "energy_j",      "saved_pct",
-      "eliminated_pct", "lost_cpu_s", "migrations", "hosts_on_mean", "downtime_ms_p99",
-      "slatah_pct",     "pdm_pct",    "wakes",      "useless_wakes", "max_cycles_per_day"};
+  const std::vector<std::string> keys{"seed",
+                                      "policy",
+                                      "migration",
+                                      "energy_j",
+                                      "saved_pct",
+                                      "eliminated_pct",
+                                      "lost_cpu_s",
+                                      "migrations",
+                                      "hosts_on_mean",
+                                      "downtime_ms_p99",
+                                      "slatah_pct",
+                                      "pdm_pct",
+                                      "wakes",
+                                      "useless_wakes",
+                                      "max_cycles_per_day",
+                                      "vms_killed",
+                                      "memory_shortages",
+                                      "memory_short_pct"};
   CHECK(runs[0].size() == keys.size());
   for (const std::string& key : keys)
     CHECK(runs[0].contains(key));
