@@ -43,12 +43,13 @@ class Memory(PoolTest):
         self.wait(actor="vm", name=leaves["name"], text="migrated to h2", after=leaves)
         self.verify()
 
-    def test_if_no_vm_can_leave_the_growing_ones_wait_and_none_is_killed(self):
+    def test_if_no_vm_can_leave_the_growing_one_waits_and_none_is_killed(self):
         boot(self.lab, vm0="h1", vm1="h1", vm2="h1")
         self.run_awake(RESERVES)
         self.controller.command("maintenance", "h2")
-        for vm in ("vm0", "vm1", "vm2"):
-            self.lab.load(vm, 10, 15, 600)
+        for vm in ("vm0", "vm1"):
+            self.lab("cache", vm)
+        self.lab.load("vm2", 20, 30, 620)
         until(lambda: "out_of_memory" in str(self.controller.status()["alerts"]) and "paused" in self.virsh("h1", "list"),
               120, "the agent has paused a VM")
         self.lab("agent", "h1", "kill")
