@@ -2,6 +2,7 @@
 
 #include "tests/agent/fake_kernel.h"
 #include "tests/vm_id.h"
+#include "tools/agent/host_reader.h"
 
 TEST_CASE("balloons: khugepaged leaves their holes open, but a dry run changes nothing") {
   constexpr const char* kFile = "kernel/mm/transparent_hugepage/khugepaged/max_ptes_none";
@@ -14,12 +15,13 @@ TEST_CASE("balloons: khugepaged leaves their holes open, but a dry run changes n
   settings.libvirt = "test:///default";
   tools::agent::LocalLibvirt libvirt{running.loop, settings};
   tools::agent::Balloons balloons{running.loop, settings, libvirt};
+  const tools::agent::HostCounters full{.memory = tools::agent::read_size(settings).memory};
   tools::agent::DomainList domains(1);
   domains[0].guest = {vm_id("a"), kSize, actors::ports::own_size(kSize / 2)};
-  balloons.take({}, domains);
+  balloons.take(full, domains);
   CHECK(kernel.read(kFile).starts_with("511"));
   balloons.follow({.limit = kSize / 2});
-  balloons.take({}, domains);
+  balloons.take(full, domains);
   CHECK(kernel.read(kFile).starts_with("0"));
   REQUIRE(running.until([&] { return balloons.is_idle(); }));
 }
