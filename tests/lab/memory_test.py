@@ -22,6 +22,12 @@ def boot(lab, devices="", **places):
 class Memory(PoolTest):
     hosts, guests, host_options = 2, [], ["--memory", str(HOST_MIB), "--storage", "--capacity", "4"]
 
+    def setUp(self):
+        super().setUp()
+        for host in self.lab.names:  # or the plan of the last case would squeeze its namesakes
+            self.lab("agent", host, "kill")
+            self.lab("agent", host, "start")
+
     def mib(self, vm, figure):
         return int(re.search(rf"{figure} (\d+)", self.virsh(self.lab("where", vm), "dommemstat", vm))[1]) >> 10
 
