@@ -110,6 +110,16 @@ bool has_made_room(const Pool& pool, const Host& host) {
   return all <= memory_for_vms(pool, host) - ports::safety_of(ram_of(host));
 }
 
+// A balloon stops a little above its reservation.
+bool can_make_room(const Pool& pool, const Host& host) {
+  if (!pool.settings.reclaim || !needs_balloons(pool, host)) return true;
+  Kib all = pool.memory_of(host);
+  for (const VmId& vm : host.use.coming)
+    all += pool.memory_of(vm);
+  const Kib kept = ports::safety_of(ram_of(host)) + ram_of(host) / 200;
+  return all <= std::min(memory_limit(pool, host), memory_for_vms(pool, host) - kept);
+}
+
 std::string why_not_reclaimed(const Pool& pool, const VmId& vm) {
   const Vm& known = pool.vms.at(vm);
   if (!known.requirements) return "nemuri has not read its definition yet";

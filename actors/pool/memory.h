@@ -29,6 +29,8 @@ Kib needed_on(const Pool& pool, const Host& host);
 bool needs_balloons(const Pool& pool, const Host& host);
 /// False while guests must still give memory up for the VMs that come or start.
 bool has_made_room(const Pool& pool, const Host& host);
+/// False if the reservations have grown so much that has_made_room() would stay false.
+bool can_make_room(const Pool& pool, const Host& host);
 
 /// Why nemuri would take no memory from this VM, and what to change. Empty: it would.
 std::string why_not_reclaimed(const Pool& pool, const VmId& vm);

@@ -254,8 +254,7 @@ void Moves::start_ready(bool tick) {
     const Host& target = pool_.hosts.at(vm.target());
     if (auto why = why_none_leaves(pool_, vm.host()))
       vms_.tell(id, Refused{*std::move(why)});
-    else if (pool_.settings.reclaim &&
-             pool_.memory_of(target) + pool_.memory_of(id) > memory_limit(pool_, target))
+    else if (!can_make_room(pool_, target))
       vms_.tell(id, Refused{{.code = balloons_failed, .about = vm.target().text}});
     else if (target.actor.answers() && !target.waits_for_uncordon() &&
              target.capabilities.answered(context_.now) && pool_.connected(vm.host()) &&
