@@ -89,9 +89,13 @@ void Moves::relieve_memory(const std::vector<Host*>& hosts) {
   constexpr Duration kEvery{3'000};
   Scope scope;
   for (Host* host : hosts) {
-    if (context_.now < host->relieve_memory_at || !host->position ||
-        !is_short_of_memory(pool_, *host) || why_none_leaves(pool_, host->name()))
+    if (!host->position || !is_short_of_memory(pool_, *host) ||
+        why_none_leaves(pool_, host->name()))
       continue;
+    if (context_.now < host->relieve_memory_at) {
+      told_.insert(host->name());  // the last note still holds
+      continue;
+    }
     host->relieve_memory_at = context_.now + kEvery;
     scope.hosts.push_back(host);
   }

@@ -60,6 +60,23 @@ struct Pool {
   Duration now{};
 };
 
+TEST_CASE_FIXTURE(Pool, "a host that lacks both memory and CPU does not fill the tail") {
+  scenario.settings.rules = {{.vms = {"*"}, .hosts = {"first"}}};
+  scenario.settings.reclaim = false;
+  scenario.settings.memory_reserve = kGib * 20;
+  scenario.vms.resize(7);
+  for (VmModel& vm : scenario.vms) {
+    vm.on = {"first"};
+    vm.vcpus = 4;
+    vm.load = std::vector<LoadStep>{{0s, 4'000'000}};
+  }
+  run(10min);
+  CHECK(said("is short of memory"));
+  tail.clear();
+  run(1min);
+  CHECK_FALSE(said("is short of memory"));
+}
+
 TEST_CASE_FIXTURE(Pool, "reclaim: guests keep their minimum, and a VM shrinks before it moves") {
   scenario.vms[0].labels = {"reclaim=no"};
   scenario.vms[2].labels = {"min_memory=11GiB"};
