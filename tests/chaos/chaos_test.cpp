@@ -134,6 +134,11 @@ TEST_CASE("chaos: overloads keep the only migration slot busy: a drain still get
   CHECK(joined(run_chaos({66'715, 12}).unsettled) == "");
 }
 
+TEST_CASE("chaos: the balloons of a target cannot make room for one or two VMs: none waits on") {
+  for (const std::int64_t seed : {94'203'954, 94'219'657})
+    CHECK(run_chaos({seed, kRate}, true).unsettled.empty());
+}
+
 TEST_CASE("chaos: the same seed: the same journal, to the byte; another one: another") {
   std::set<std::uint64_t> hashes;
   for (std::int64_t number = 1; number <= 10; ++number) {
