@@ -124,8 +124,8 @@ python_test(web_dry_run commands web/dry_run_test.py)
 python_test(web_prometheus power web/prometheus_test.py)
 
 set_tests_properties(actors power redis web_page PROPERTIES COST 100)  # they take longest, so they start first
-set_tests_properties(libvirt PROPERTIES ENVIRONMENT
-                     "TSAN_OPTIONS=suppressions=${CMAKE_CURRENT_SOURCE_DIR}/libvirt/tsan.supp")
+set_tests_properties(libvirt redis PROPERTIES ENVIRONMENT
+                     "TSAN_OPTIONS=suppressions=${CMAKE_CURRENT_SOURCE_DIR}/tsan.supp")
 
 python_test(cli short cli/cli_test.py)
 python_test(cli_power_cut "short;sanitize" cli/power_cut_test.py)
