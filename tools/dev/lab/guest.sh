@@ -55,7 +55,7 @@ boot_guest() { # boot_guest HOST NAME
 # An emulated boot takes 7 s, and a restore 1 s. So the cache keeps the memory of a guest without devices.
 restore_guest() { # restore_guest HOST NAME
   local image
-  image=$CACHE/memory-$({ cat "$(home_of "$1")/run/$2.xml"; stat -c %Z /usr/bin/qemu-system-x86_64; } | sha256sum | cut -c 1-16).img
+  image=$CACHE/memory-$({ cat "$(home_of "$1")/run/$2.xml"; in_host "$1" stat -c %Z /usr/bin/qemu-system-x86_64; } | sha256sum | cut -c 1-16).img
   [ -e "$image" ] || { boot_guest "$1" "$2" && virsh_in "$1" save "$2" "$image.new" && mv "$image.new" "$image"; } || return 1
   virsh_in "$1" restore "$image"
 } >/dev/null
@@ -173,6 +173,11 @@ order() {
 lab_load() {
   [ $# = 3 ] || [ $# = 4 ] || bad_usage
   order "$1" "load ${*:2}"
+}
+
+lab_read() {
+  [ $# = 3 ] || bad_usage
+  order "$1" "read ${*:2}"
 }
 
 lab_stat() {

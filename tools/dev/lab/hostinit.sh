@@ -8,7 +8,7 @@ HOST=$1 HOME_DIR=$2 ACCELERATOR=$3 USAGE=$4 MEMORY=$5
 read -r ROOT_PID _ </proc/self/stat
 
 has_storage() { [ -d "$HOME_DIR/srv" ]; }
-CLOUD=${HOME_DIR%/hosts/*}/cloud
+CLOUD=${HOME_DIR%/hosts/*}/cloud QEMU_10=${HOME_DIR%/hosts/*}/qemu-10
 
 # What the host uses, to be read from inside; bound before the cgroups go out of sight. v1 has CPU and
 # memory in two folders.
@@ -109,6 +109,13 @@ equip_for_storage() {
   mount --bind "$HOME_DIR/srv" /srv
 }
 
+# QEMU crashes if it finds the modules of another build.
+equip_with_qemu_10() {
+  local modules
+  mount -t overlay -o "lowerdir=$(readlink "$QEMU_10"):/usr" qemu /usr
+  for modules in "$QEMU_10"/lib/*/qemu; do mount --bind "$modules" "/usr${modules#"$QEMU_10"}"; done
+}
+
 # Nova asks for root by sudo, but here it is root already.
 equip_for_cloud() {
   mount -t overlay -o "lowerdir=$(readlink "$CLOUD/usr"):/usr" cloud /usr
@@ -144,6 +151,7 @@ make_dev
 make_etc
 ! has_storage || equip_for_storage
 [ ! -d "$CLOUD" ] || equip_for_cloud
+[ ! -e "$QEMU_10" ] || equip_with_qemu_10
 case $HOST in
   storage) set_up_storage_server ;;
   h*) set_up_hypervisor ;;

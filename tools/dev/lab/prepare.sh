@@ -73,6 +73,25 @@ decompress_kernel() {
   [ "$(head -c 4 "$CACHE/fetch/vmlinux" | tail -c 3)" = ELF ]
 }
 
+# Without KVM, older QEMUs corrupt a guest in a precopy. The hosts see these files over their /usr (hostinit.sh).
+use_qemu_10() {
+  dpkg --compare-versions "$(dpkg-query -W -f '${Version}' qemu-system-x86)" lt 1:10 || return 0
+  ( flock 9 && unpack_backported_qemu ) 9>"$CACHE/lock" && ln -s "$CACHE/qemu-10/usr" "$LAB/qemu-10"
+}
+
+unpack_backported_qemu() (
+  local package new=$CACHE/qemu-10.new
+  local apt=(apt-get -qq -o "Dir::Etc::SourceList=$new/sources.list" -o Dir::Etc::SourceParts=- -o "Dir::State::Lists=$new/lists"
+    -o Dir::Cache::pkgcache= -o Dir::Cache::srcpkgcache= -o APT::Sandbox::User=root)
+  [ ! -d "$CACHE/qemu-10" ] || return 0
+  say "fetches QEMU from backports"
+  rm -rf "$new" && mkdir -p "$new/lists/partial" && cd "$new" || return 1
+  echo "deb $(debian_mirror) $(release_name)-backports main" >sources.list
+  "${apt[@]}" update && "${apt[@]}" download {qemu-system-{x86,common,data},seabios}"/$(release_name)-backports" || return 1
+  for package in ./*.deb; do dpkg -x "$package" . && rm "$package" || return 1; done
+  rm -r lists && mv "$new" "$CACHE/qemu-10"
+)
+
 # The initrd's name has a hash of all that goes into it.
 initrd_path() {
   local hash

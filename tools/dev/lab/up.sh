@@ -2,7 +2,7 @@
 # shellcheck shell=bash
 
 lab_up() {
-  local count=${1:-} capacities=1 memory='' storage='' with_cloud='' no_s3=''
+  local count=${1:-} capacities=1 memory='' storage='' with_cloud='' no_s3='' qemu_10=''
   [[ "$count" =~ ^[1-9][0-9]?$ ]] || bad_usage
   [ "$count" -le "$MOST_HOSTS" ] || die "at most $MOST_HOSTS hosts"
   shift
@@ -13,6 +13,7 @@ lab_up() {
       ?\ --storage) storage=1; shift; continue ;;
       ?\ --cloud) storage=1 with_cloud=1; shift; continue ;;
       ?\ --no-s3) no_s3=1; shift; continue ;;
+      ?\ --qemu-10) qemu_10=1; shift; continue ;;
       *) bad_usage ;;
     esac
     shift 2
@@ -32,6 +33,7 @@ lab_up() {
   end_hosts && remove_folder # of a lab whose bridge alone is gone, as after a reboot
   make_folder "$count" "$capacities" "$memory" || exit 1
   [ -z "$no_s3" ] || : >"$LAB/no-s3"
+  [ -z "$qemu_10" ] || use_qemu_10 || exit 1
   [ -z "$storage" ] || { make_home storage 1 '' && start_storage; } || exit 1
   [ -z "$with_cloud" ] || { make_cloud && start_cloud; } || exit 1
   make_hosts || exit 1
@@ -90,7 +92,7 @@ make_hosts() {
 
 # What libvirt found out about QEMU, for the next lab: probing takes seconds. libvirt itself checks
 # whether it still holds. That depends on its drivers, and a lab with storage has more of them.
-kept_capabilities() { echo "$CACHE/capabilities$(! has_storage || echo -storage)"; }
+kept_capabilities() { echo "$CACHE/capabilities$(! has_storage || echo -storage)$([ ! -e "$LAB/qemu-10" ] || echo -qemu-10)"; }
 keep_capabilities() {
   virsh_in "$1" capabilities >/dev/null || return 1
   cp -rT "$(home_of "$1")/cache" "$(kept_capabilities)"

@@ -56,9 +56,10 @@ void Memory::verify() {
 
 std::string Worker::answer(const std::string& order, double now_s) {
   if (order.starts_with("load ")) return set_load(order.substr(5), now_s);
+  if (order.starts_with("read ")) return set_reads(order.substr(5), now_s);
   if (order.starts_with("ping ")) return "ok pong " + order.substr(5);
   if (order == "stat") return stat(now_s);
-  if (order != "verify") return "err unknown order: load, stat, verify, ping, off";
+  if (order != "verify") return "err unknown order: load, read, stat, verify, ping, off";
   memory_.verify();
   return "ok verified_pages=" + std::to_string(memory_.verified()) +
          " bad_pages=" + std::to_string(memory_.bad());
@@ -79,14 +80,37 @@ std::string Worker::set_load(const std::string& words, double now_s) {
   return out.str();
 }
 
+std::string Worker::set_reads(const std::string& words, double now_s) {
+  std::istringstream in(words);
+  std::size_t mib = 0, hot_mib = 0;
+  if (!(in >> mib >> hot_mib) || hot_mib > mib || (hot_mib == 0) != (mib == 0) ||
+      mib > memory_.pages().size() / kPagesPerMib)
+    return "err read MIB HOT_MIB: the second is a part of the first, which fits into the memory";
+  reader_ = {mib * kPagesPerMib, hot_mib * kPagesPerMib, mib > 0 ? now_s : INFINITY, reader_.served};
+  return "ok";
+}
+
+void Worker::serve(double began_s) {
+  constexpr int kRequestsOfTask = 20, kPagesOfRequest = 10;
+  reader_.next_s = std::max(reader_.next_s, began_s - kTaskS) + kTaskS;
+  for (int request = 0; request < kRequestsOfTask && now_s() < began_s + kTaskS; ++request) {
+    for (int page = 0; page < kPagesOfRequest; ++page) {
+      const std::size_t among = random_() % 100 == 0 ? reader_.pages : reader_.hot;
+      const volatile std::uint64_t& word = memory_.pages()[random_() % among].words.front();
+      [[maybe_unused]] const std::uint64_t value = word;
+    }
+    ++reader_.served;
+  }
+}
+
 std::string Worker::stat(double now_s) {
   std::array<char, 400> text{};
   std::snprintf(text.data(), text.size(),
                 "ok up=%.2f cpu=%g dirty=%g wss=%u dirtied_mib=%lu busy_ms=%.0f stalled_ms=%.0f "
-                "worst_gap_ms=%.0f verified_pages=%lu bad_pages=%lu tasks=%lu dropped=%lu",
+                "worst_gap_ms=%.0f verified_pages=%lu bad_pages=%lu tasks=%lu dropped=%lu requests=%lu",
                 now_s, load_.percent, load_.mib_per_s, load_.wss_mib,
                 memory_.written() / kPagesPerMib, busy_s_ * 1000, stalled_s_ * 1000,
-                worst_gap_s_ * 1000, memory_.verified(), memory_.bad(), tasks_, dropped_);
+                worst_gap_s_ * 1000, memory_.verified(), memory_.bad(), tasks_, dropped_, reader_.served);
   worst_gap_s_ = 0;
   return text.data();
 }
@@ -98,6 +122,7 @@ double Worker::gap_s() {
 
 // The writes are part of the 10 ms. If they take longer, the guest uses more CPU than it was told.
 bool Worker::work(double now_s) {
+  if (reader_.next_s <= now_s) serve(now_s);
   for (; next_task_s_ < now_s - kTaskTimeoutS; next_task_s_ += gap_s())
     ++dropped_;
   if (next_task_s_ > now_s) return false;
@@ -136,7 +161,7 @@ double Worker::timed(double& usual_s, Piece piece) {
 
 void Worker::sleep(int port) {
   const double began_s = now_s();
-  const double left_s = std::clamp(next_task_s_ - began_s, 0.0, 1.0);
+  const double left_s = std::clamp(std::min(next_task_s_, reader_.next_s) - began_s, 0.0, 1.0);
   pollfd entry{port, POLLIN, 0};
   poll(&entry, 1, static_cast<int>(left_s * 1000) + 1);
   worst_gap_s_ = std::max(worst_gap_s_, now_s() - began_s - left_s);

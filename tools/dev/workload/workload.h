@@ -53,6 +53,15 @@ struct Load {
   unsigned wss_mib = 32;  ///< the writes stay within this much memory
 };
 
+/// Serves 2 000 requests a second, each of which reads ten pages. A request that is over 10 ms late is
+/// dropped. So the count of requests shows how much work a migration costs.
+struct Reader {
+  std::size_t pages = 0;  ///< it reads within so many; 0: it serves nothing
+  std::size_t hot = 0;    ///< 99 % of its reads go to the first so many
+  double next_s = INFINITY;
+  std::uint64_t served = 0;
+};
+
 /// Does tasks of 10 ms each, which arrive at random (a Poisson process, as in §IV-A of the paper).
 class Worker {
  public:
@@ -69,6 +78,8 @@ class Worker {
 
  private:
   std::string set_load(const std::string& words, double now_s);
+  std::string set_reads(const std::string& words, double now_s);
+  void serve(double began_s);
   std::string stat(double now_s);
   double gap_s();
   void write_pages();
@@ -78,6 +89,7 @@ class Worker {
   Memory& memory_;
   std::mt19937 random_;
   Load load_;
+  Reader reader_;
   double next_task_s_ = INFINITY;
   double owed_pages_ = 0;  ///< to be written by the next task
   double usual_write_s_ = 0;
