@@ -22,9 +22,7 @@ rules:
   - {vms: [licence-server], hosts: [srv1]}
 
 migration:
-  # postcopy is fast even for busy VMs, but can lose a VM if a host or the network fails.
-  # precopy is safer, but may not finish for busy VMs.
-  mode: postcopy
+  mode: precopy                   # never depend on two hosts; busy guests are slowed down instead
 
 memory:
   reclaim: true                   # take file cache from guests, so that more hosts can sleep

@@ -36,10 +36,11 @@ bool never_sleeps(const HostConfig& config, const PowerSettings& settings) {
 
 ports::MigrationMode usual_mode(const Settings& settings,
                                 const std::optional<ports::HostInfo>& source) {
-  if (!settings.manager) return settings.migration.mode;
+  using enum ports::MigrationMode;
   const bool forbidden = source && source->facts && source->facts->manager_postcopy == false;
-  return settings.manager->postcopy && !forbidden ? settings.migration.mode
-                                                  : ports::MigrationMode::precopy;
+  if (settings.manager && (!settings.manager->postcopy || forbidden)) return precopy;
+  const ports::MigrationMode mode = settings.migration.mode;
+  return mode == automatic && follows_paper(settings) ? postcopy : mode;
 }
 
 std::string libvirt_uri(const Settings& settings, const HostConfig& config,

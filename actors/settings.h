@@ -75,13 +75,15 @@ constexpr auto names(OnLost) {
 }
 
 struct MigrationSettings {
-  ports::MigrationMode mode = ports::MigrationMode::postcopy;
-  std::optional<std::int64_t> max_parallel{};  ///< none: half the number of hosts, at least 8
+  ports::MigrationMode mode = ports::MigrationMode::automatic;
+  std::optional<std::int64_t> max_parallel{};  ///< none: half the number of hosts, at least 16
   std::int64_t bandwidth_mib_s = 0;            ///< 0: no limit
   std::int64_t postcopy_bandwidth_mib_s = 0;   ///< 0: no limit
-  Duration precopy_timeout_per_gib{800'000};   ///< precopy time limit per GiB of VM memory
-  Duration poll_interval{1'000};               ///< interval for checking an unclear migration
-  Duration status_timeout{60'000};             ///< after this time in doubt, the VM is stranded
+  Duration max_downtime{1'000};                ///< the longest pause with which a precopy may end
+  /// A precopy is given up after so many passes without progress. None: only at its size limit.
+  std::optional<std::int64_t> max_useless_passes{4};
+  Duration poll_interval{1'000};       ///< interval for checking an unclear migration
+  Duration status_timeout{60'000};     ///< after this time in doubt, the VM is stranded
   std::int64_t resume_tries = 5;       ///< attempts to resume a postcopy; 0: an operator does it
   Duration resume_wait{5'000};         ///< pause after a failed resume; doubles each time
   Duration resume_timeout{300'000};    ///< a resume that takes longer counts as stuck
@@ -93,7 +95,7 @@ struct MigrationSettings {
   static void fields(auto& archive, auto& self) {
     archive("mode", self.mode)("bandwidth_mib_s", self.bandwidth_mib_s);
     archive("postcopy_bandwidth_mib_s", self.postcopy_bandwidth_mib_s);
-    archive("precopy_timeout_per_gib_ms", self.precopy_timeout_per_gib);
+    archive("max_downtime_ms", self.max_downtime)("max_useless_passes", self.max_useless_passes);
     archive("poll_interval_ms", self.poll_interval)("status_timeout_ms", self.status_timeout);
     archive("resume_tries", self.resume_tries)("resume_wait_ms", self.resume_wait);
     archive("resume_timeout_ms", self.resume_timeout);
@@ -218,7 +220,7 @@ struct Settings {
   std::int64_t vms_per_server_node = 1;
   Duration hold_default{20'000}, hold_warehouse{20'000}, hold_manual{600'000};
   std::int64_t return_threshold_pct = 50;
-  std::int64_t tickets = 1;
+  std::optional<std::int64_t> tickets{};  ///< none: the policy chooses
   std::int64_t admission_max_cpu_pct = 85;
   Kib memory_reserve{512LL * 1024};
   Kib vm_overhead{};  ///< what QEMU needs beside the memory of a VM, unless the reserve covers it
@@ -261,7 +263,13 @@ struct Settings {
   }
 };
 
-/// `migration.mode`, or precopy if the VMs' manager does not permit postcopy from this host.
+/// True if migrations are to be as in the paper: all by one method, with QEMU's defaults.
+inline bool follows_paper(const Settings& settings) {
+  return settings.policy == "paper2011";
+}
+
+/// `migration.mode`, where the paper's `auto` is postcopy. Precopy if the VMs' manager does not
+/// permit postcopy from this host.
 ports::MigrationMode usual_mode(const Settings& settings,
                                 const std::optional<ports::HostInfo>& source);
 
@@ -272,7 +280,7 @@ std::string libvirt_uri(const Settings& settings, const HostConfig& config,
 
 /// Another manager counts the memory of its VMs itself.
 inline bool may_reclaim(const Settings& settings) {
-  return settings.policy != "paper2011" && !settings.manager;
+  return !follows_paper(settings) && !settings.manager;
 }
 
 }  // namespace actors

@@ -100,6 +100,16 @@ struct Migrate : Command {
   }
 };
 
+/// Calls off the move of a VM, unless it has switched to postcopy. Done when the VM rests.
+struct CancelMigration : Command {
+  static constexpr auto kKind = "cancel_migration"sv;
+  std::string name{};  ///< or UUID
+  static void fields(auto& archive, auto& self) {
+    Command::fields(archive, self);
+    archive("name", self.name);
+  }
+};
+
 /// Plans the repair of a VM or host. Changes nothing. Done when the plan is there, so set `wait`.
 struct Recover : Command {
   static constexpr auto kKind = "recover"sv;
@@ -186,7 +196,7 @@ struct Inhibit : Command {
 
 /// The requests that only read. Both sockets take them.
 using Queries = std::tuple<GetStatus, GetControllers, GetMeters, Explain>;
-using Commands = std::tuple<GetProgress, Place, Create, Start, Stop, Migrate, Recover, Repair,
-                            Maintenance, Sleep, Wake, TestWake, Inhibit>;
+using Commands = std::tuple<GetProgress, Place, Create, Start, Stop, Migrate, CancelMigration,
+                            Recover, Repair, Maintenance, Sleep, Wake, TestWake, Inhibit>;
 
 }  // namespace actors::api

@@ -168,18 +168,32 @@ struct InactiveVmStatus {
   }
 };
 
+/// How far the copy of a VM's memory is.
+struct PrecopyStatus {
+  std::int64_t pass = 0;
+  Kib remaining{};                    ///< of this pass
+  std::optional<Duration> ends_in{};  ///< a guess; none: the passes do not shrink yet
+  std::int64_t throttle_pct = 0;      ///< so much slower the guest runs meanwhile
+  static void fields(auto& archive, auto& self) {
+    archive("pass", self.pass)("remaining_kib", self.remaining)("ends_in_ms", self.ends_in);
+    archive("throttle_pct", self.throttle_pct);
+  }
+};
+
 struct MigrationStatus {
   std::string id{};  ///< `manual`: somebody else's; `saved`: an earlier controller's
   std::string vm{};  ///< its name
   HostId source{};
   HostId target{};
   std::string last{};             ///< what happened last
-  std::string mode = "unknown";   ///< `precopy`, `postcopy` or `unknown`
+  std::string mode = "unknown";   ///< `auto` (it copies first), `precopy`, `postcopy` or `unknown`
   std::string phase = "unknown";  ///< as in the tail, or `unknown`
   std::optional<Duration> age{};  ///< time since it began
+  std::optional<PrecopyStatus> precopy{};  ///< none: no memory is being copied ahead of the VM
   static void fields(auto& archive, auto& self) {
     archive("id", self.id)("vm", self.vm)("source", self.source)("target", self.target);
     archive("last", self.last)("mode", self.mode)("phase", self.phase)("for_ms", self.age);
+    archive("precopy", self.precopy);
   }
 };
 

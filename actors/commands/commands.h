@@ -52,6 +52,7 @@ Decision accept(const Context& context, const api::Create& request,
 Decision accept(const Context& context, const api::Start& request);
 Decision accept(const Context& context, const api::Stop& request);
 Decision accept(const Context& context, const api::Migrate& request);
+Decision accept(const Context& context, const api::CancelMigration& request);
 
 // These are in recover.cpp. Controller::plan_repair() answers the question.
 reactor::Result<RepairQuestion> question_of(const Pool& pool, const ports::Definitions& kept,

@@ -5,6 +5,7 @@
 #include "actors/policy/filters.h"
 #include "actors/pool/blockers.h"
 #include "actors/pool/inhibited.h"
+#include "actors/pool/start_checks.h"
 #include "actors/pool/vm_lookup.h"
 
 namespace actors::commands {
@@ -52,6 +53,14 @@ Result<bool> has_moved(const Change& change, const HostId& target) {
   if (!enters(change, VmState::running) && !enters(change, VmState::unmanaged)) return false;
   if (change.host == target.text) return true;
   return refusal("the VM has not moved to " + target.text);
+}
+
+Result<bool> has_stayed(const Change& change, const HostId& source) {
+  if (enters(change, VmState::gone)) return refusal("the VM no longer runs");
+  if (enters(change, VmState::stranded)) return refusal("its migration broke; see nemuri status");
+  if (!enters(change, VmState::running) && !enters(change, VmState::unmanaged)) return false;
+  if (change.host == source.text) return true;
+  return refusal("too late: the VM has arrived on " + change.host);
 }
 
 // The operator may just have repaired the host, so an earlier target check does not count.
@@ -217,6 +226,21 @@ Decision accept(const Context& context, const api::Migrate& request) {
   if (!target.ok()) return target.error();
   return until_line(input::MoveAsked{vm.value(), target.value()}, vm.value(), target.value(),
                     has_moved);
+}
+
+Decision accept(const Context& context, const api::CancelMigration& request) {
+  const auto vm = find_vm(running_vms(context.pool), request.name);
+  if (!vm.ok()) return vm.error();
+  const VmActor& actor = context.pool.vms.at(vm.value()).actor;
+  if (actor.target().text.empty())
+    return refusal("nemuri is not moving this VM; `virsh domjobabort` stops a migration of others");
+  const Migration* migration = context.pool.migration_of(vm.value());
+  if (migration && migration->broken())
+    return refusal("its migration is broken" + type_recover(request.name, vm.value()));
+  if (migration && !migration->may_cancel())
+    return refusal(
+        "it moves by postcopy, so a cancel would lose the VM; wait until it has arrived");
+  return until_line(input::CancelAsked{vm.value()}, vm.value(), actor.host(), has_stayed);
 }
 
 }  // namespace actors::commands

@@ -328,6 +328,13 @@ void Controller::carry_out(const effect::ReadStatus& effect) {
   ports_.hypervisor.look_up(effect.host, effect.vm, done);
 }
 
+void Controller::carry_out(const effect::ReadProgress& effect) {
+  const auto done = [this, effect](const auto& result) {
+    put(input::ProgressRead{effect.host, effect.vm, value_of(result)});
+  };
+  ports_.hypervisor.read_progress(effect.host, effect.vm, done);
+}
+
 // Asks the hosts in turn. Searches are rare, and a host without a connection answers at once.
 void Controller::carry_out(const effect::Search& effect) {
   const auto result = searches_.insert(searches_.end(), {effect.migration, {}});

@@ -109,6 +109,7 @@ class Controller final : public ports::HypervisorListener, public ports::StoreLi
   void carry(const Effect& effect);
   void carry_out(const effect::ReadInfo& effect);
   void carry_out(const effect::ReadStatus& effect);
+  void carry_out(const effect::ReadProgress& effect);
   void carry_out(const effect::Search& effect);
   void search(const VmId& vm, std::list<input::Searched>::iterator result, std::size_t next);
   void carry_out(const effect::Inspection& effect);

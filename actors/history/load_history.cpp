@@ -131,6 +131,12 @@ Mcores LoadHistory::latest() const {
   return {recent_.empty() ? 0 : load_of(recent_.back())};
 }
 
+Mcores LoadHistory::lowest(reactor::Duration time) const {
+  const std::int64_t slots = std::max<std::int64_t>(time / kSlot, 1);
+  if (std::ssize(recent_) < slots) return {};
+  return {load_of(*std::min_element(recent_.end() - slots, recent_.end()))};
+}
+
 void LoadHistory::add_to(std::span<std::int32_t> series, std::int64_t last) const {
   const std::int64_t end = std::ssize(series) - std::max<std::int64_t>(last - slot_, 0);
   const std::int64_t count = std::min(end, std::ssize(recent_));

@@ -44,6 +44,8 @@ class LoadHistory {
   /// The time that the history covers, in slots.
   std::int64_t length() const;
   Mcores latest() const;
+  /// The lowest load of the slots in the last `time`. 0 if the history is shorter.
+  Mcores lowest(reactor::Duration time) const;
   /// Adds the recent loads in mcores to `series`, whose last element is the slot `last`.
   void add_to(std::span<std::int32_t> series, std::int64_t last) const;
   /// The load of the busiest five minutes, in the half hour that ended `ago` half hours before the

@@ -102,6 +102,7 @@ void HostLoad::take_vms(const ports::HostSample& sample) {
   const std::vector<ports::VmSample>& vms = sorted.empty() ? sample.vms : sorted;
   slots_.back().vms.resize(vms.size());
   balloons_ = {};
+  latest_wait_ = {};
   for (std::size_t i = 0; i < vms.size(); ++i) {
     VmLoad& load = vms_[i];
     load.latest = slots_.back().vms[i] = vms[i].use.cpu;
@@ -110,7 +111,9 @@ void HostLoad::take_vms(const ports::HostSample& sample) {
     need_rose_ |= load.guest.need > load.peak_need;
     load.peak_need = std::max(load.peak_need, load.guest.need);
     balloons_ = std::min(balloons_ + load.guest.balloon, {kMaxAmount});
+    load.writes = vms[i].writes;
     load.io = vms[i].use.io;
+    latest_wait_ += vms[i].use.cpu_wait;
     load.window.add(sample.dt, load.latest);
     load.lack = saturated_ ? std::min(vms[i].use.cpu_wait, {load.latest.count / 4}) : Mcores{};
     load.slot.add(sample.dt, load.latest + load.lack);
@@ -204,6 +207,11 @@ Kib HostLoad::memory_and_balloons(const std::vector<VmId>& sorted) const {
 ports::GuestMemory HostLoad::guest(const VmId& vm) const {
   const VmLoad* load = find(vm);
   return load ? load->guest : ports::GuestMemory{};
+}
+
+ports::GuestWrites HostLoad::writes(const VmId& vm) const {
+  const VmLoad* load = find(vm);
+  return load ? load->writes : ports::GuestWrites{};
 }
 
 Kib HostLoad::peak_need(const VmId& vm) const {

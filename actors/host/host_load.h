@@ -63,6 +63,8 @@ class HostLoad {
   CpuDemand demand(const VmId& vm) const;
   /// The sum for all VMs in the last sample, plus the host's own use.
   const CpuDemand& demand() const { return demand_; }
+  /// CPU for which all vCPUs together have waited in the last sample.
+  Mcores latest_wait() const { return latest_wait_; }
   /// CPU that the VM wanted but had to wait for, averaged over about the last window. Only for
   /// people: no decision uses it, and snapshots do not contain it.
   Mcores cpu_wait(const VmId& vm) const;
@@ -80,6 +82,7 @@ class HostLoad {
   Kib memory_of_programs() const { return programs_.value_or(Kib{}); }
   ports::MemoryPressure pressure() const { return pressure_; }
   ports::GuestMemory guest(const VmId& vm) const;
+  ports::GuestWrites writes(const VmId& vm) const;
   /// What nemuri has taken from all guests together.
   Kib balloons() const { return balloons_; }
   /// The guest's highest need since the last take_peak_need().
@@ -105,7 +108,7 @@ class HostLoad {
     archive("offset", self.offset_);
     Window::fields(archive, self.window_);
     archive("slots", self.slots_)("latest", self.latest_)("vms", self.vms_);
-    archive("demand", self.demand_)("saturated", self.saturated_);
+    archive("demand", self.demand_)("saturated", self.saturated_)("latest_wait", self.latest_wait_);
     archive("memory_kib", self.memory_)("programs_kib", self.programs_)("pressure", self.pressure_);
     archive("balloons_kib", self.balloons_)("need_rose", self.need_rose_);
   }
@@ -147,6 +150,7 @@ class HostLoad {
     Outlook outlook{};
     ports::GuestMemory guest{};
     Kib peak_need{};
+    ports::GuestWrites writes{};
     std::int64_t wait_ucores = 0;  ///< see cpu_wait()
     ports::Io io{};
 
@@ -158,6 +162,7 @@ class HostLoad {
       archive("slot", self.slot)("lack", self.lack)("outlook", self.outlook);
       ports::GuestMemory::fields(archive, self.guest);
       archive("peak_need_kib", self.peak_need);
+      ports::GuestWrites::fields(archive, self.writes);
     }
   };
 
@@ -175,7 +180,7 @@ class HostLoad {
   std::optional<reactor::Duration> offset_;  ///< loop clock minus host clock
   std::vector<Slot> slots_;                  ///< oldest first; ten or so
   Window window_;
-  Mcores latest_;
+  Mcores latest_, latest_wait_;
   CpuDemand demand_;
   bool saturated_ = false;  ///< in the last sample, the host used nearly all its CPU
   Kib memory_, balloons_;

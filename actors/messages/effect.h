@@ -41,7 +41,8 @@ struct OfCall {
   static void fields(auto& archive, auto& self) {
     auto& call = self.call;
     archive("migration", self.migration)("vm", call.vm)("source", call.source);
-    archive("target", call.target)("mode", call.mode)("bandwidth_mib_s", call.bandwidth_mib_s);
+    archive("target", call.target)("bandwidth_mib_s", call.bandwidth_mib_s);
+    ports::MigrationMethod::fields(archive, call.method);
     archive("postcopy_bandwidth_mib_s", call.postcopy_bandwidth_mib_s);
     archive("target_uri", call.target_uri)("migration_address", call.migration_address);
   }
@@ -67,6 +68,11 @@ struct Disconnect : OfHost {
 
 struct ReadStatus : OfDomain {
   static constexpr auto kKind = "read_status"sv;
+  static constexpr bool kConsequences = false;
+};
+
+struct ReadProgress : OfDomain {
+  static constexpr auto kKind = "read_progress"sv;
   static constexpr bool kConsequences = false;
 };
 
@@ -138,6 +144,7 @@ struct Act : ports::ActCall {
   static constexpr bool kConsequences = true;
   static void fields(auto& archive, auto& self) {
     archive("host", self.host)("vm", self.vm)("act", self.act)("name", self.name);
+    archive("downtime_ms", self.downtime);
   }
 };
 
@@ -257,7 +264,8 @@ using Effect =
                  effect::ResumePostcopy, effect::Act, effect::RestartVm, effect::Create,
                  effect::SaveRecord, effect::SaveInhibitor, effect::SendCommand, effect::Probe,
                  effect::WakeHost, effect::SendAlert, effect::RestoreSnapshots, effect::ReadCloud,
-                 effect::Cordon, effect::CheckRepair, effect::RepairCall, effect::SaveRepair>;
+                 effect::Cordon, effect::CheckRepair, effect::RepairCall, effect::SaveRepair,
+                 effect::ReadProgress>;
 
 /// The result of a turn.
 struct Turn {

@@ -89,6 +89,16 @@ struct Counted {
   static void fields(auto& archive, auto& self) { archive("stats", self.stats); }
 };
 
+struct ProgressRead {
+  static constexpr auto kKind = "progress_read"sv;
+  HostId host;
+  VmId vm;
+  std::optional<ports::MigrationProgress> progress;  ///< none: the host has no figures
+  static void fields(auto& archive, auto& self) {
+    archive("host", self.host)("vm", self.vm)("progress", self.progress);
+  }
+};
+
 struct StatusRead {
   static constexpr auto kKind = "status_read"sv;
   HostId host;
@@ -292,6 +302,13 @@ struct MoveAsked {
   static void fields(auto& archive, auto& self) { archive("vm", self.vm)("to", self.to); }
 };
 
+/// An operator calls off the move of a VM.
+struct CancelAsked {
+  static constexpr auto kKind = "cancel_asked"sv;
+  VmId vm;
+  static void fields(auto& archive, auto& self) { archive("vm", self.vm); }
+};
+
 /// An operator has confirmed a plan of `nemuri recover`.
 struct RepairAsked {
   static constexpr auto kKind = "repair_asked"sv;
@@ -441,6 +458,6 @@ using Input =
                  input::Leading, input::NotLeading, input::NewSettings, input::SettingsChecked,
                  input::Ticked, input::SnapshotsSaved, input::SnapshotsRestored, input::ClockSet,
                  input::Calibrated, input::RepairAsked, input::RepairCallDone, input::CloudRead,
-                 input::CordonDone, input::StandbyChanged>;
+                 input::CordonDone, input::StandbyChanged, input::ProgressRead, input::CancelAsked>;
 
 }  // namespace actors

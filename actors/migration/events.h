@@ -91,10 +91,16 @@ struct Counted {
 struct EndDisconnected {
   End end;
 };
-struct RunsShort {};  ///< the guest needs its balloon back
+struct Progressed {
+  std::optional<ports::MigrationProgress> progress;  ///< none: the source has no figures
+};
+/// Stops the migration, if that is still safe.
+struct Cancel {
+  std::string why;  ///< for people
+};
 using MigrationEvent =
-    std::variant<RunsShort, Begin, DefinitionSaved, CallEnded, ResumeAsked, ResumeEnded, CloseSent,
-                 CloseAnswered, Destroyed, ActFailed, EventReceived, Polled, Searched,
+    std::variant<Cancel, Progressed, Begin, DefinitionSaved, CallEnded, ResumeAsked, ResumeEnded,
+                 CloseSent, CloseAnswered, Destroyed, ActFailed, EventReceived, Polled, Searched,
                  StartedElsewhere, Counted, EndDisconnected, reactor::Tick>;
 
 }  // namespace actors

@@ -16,11 +16,10 @@ bool asks_for_operator(ReasonCode code) {
 }
 
 Migration Migration::adopted(MigrationPlan plan, Found how, Instant now, bool ended) {
-  plan.mode = ports::MigrationMode::precopy;
   Migration out{std::move(plan)};
   out.found_ = how;
   out.unclear_since_ = out.began_at_ = now;
-  out.phase_ = phase::Copying{};
+  out.phase_ = phase::Copying{now};
   out.reported_ = Phase::copying;
   out.call_ = Call::over;
   out.evidence_.target.missed_events = true;
@@ -128,6 +127,13 @@ void Migration::record(const EndDisconnected& event, Context& context) {
   poll_soon(context);
 }
 
+void Migration::record(const Cancel& event, Context& context) {
+  if (!may_cancel() || aborted_) return;
+  aborted_ = true;
+  cause_ = event.why;
+  if (!is<phase::Preparing>()) context.ask(MigrationEffect::abort);
+}
+
 // Always asks both hosts, so that no decision mixes old and new states.
 void Migration::poll(Context& context) {
   constexpr std::int64_t kSlower = 10;
@@ -177,6 +183,26 @@ Phase Migration::phase() const {
   if (over()) return result().result;
   const auto* resume = std::get_if<phase::Recovering>(&phase_);
   return resume && resume->progresses() ? Phase::recovering : Phase::stranded;
+}
+
+const Convergence* Migration::precopy() const {
+  const auto* copying = std::get_if<phase::Copying>(&phase_);
+  const bool copies_first = plan_.method.mode != ports::MigrationMode::postcopy;
+  return copying && copies_first ? &copying->convergence : nullptr;
+}
+
+// The driver switches a postcopy by itself, at any moment.
+bool Migration::may_cancel() const {
+  if (is<phase::Preparing>()) return true;
+  return precopy() && std::get<phase::Copying>(phase_).switches == 0;
+}
+
+Duration Migration::time_left(Instant now) const {
+  const Duration age = now - began_at_;
+  const Convergence* copy = precopy();
+  if (copy && copy->stalls()) return std::max(age, plan_.takes);
+  const auto measured = copy ? copy->time_left() : std::nullopt;
+  return measured.value_or(std::chrono::abs(plan_.takes - age));
 }
 
 bool Migration::broken() const {

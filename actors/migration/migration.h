@@ -17,13 +17,15 @@ struct MigrationPlan {
   MigrationId id;
   VmId vm;
   HostId source, target;
-  ports::MigrationMode mode = ports::MigrationMode::postcopy;
-  Kib memory;  ///< the VM's maximum; the limit of a precopy grows with it
+  ports::MigrationMethod method{};
+  Kib memory;  ///< the VM's maximum
   /// The boot ids of both hosts when nemuri began or found the migration. Empty: unknown.
   BootId source_boot{}, target_boot{};
+  Duration takes{};  ///< as estimated when it began
   static void fields(auto& archive, auto& self) {
     archive("id", self.id)("vm", self.vm)("source", self.source)("target", self.target);
-    archive("mode", self.mode)("memory_kib", self.memory);
+    ports::MigrationMethod::fields(archive, self.method);
+    archive("memory_kib", self.memory)("takes_ms", self.takes);
     archive("source_boot", self.source_boot)("target_boot", self.target_boot);
   }
 };
@@ -39,6 +41,8 @@ enum class MigrationEffect {
   call,
   poll_source,
   poll_target,
+  read_progress,
+  set_downtime,
   search,  ///< asks all other hosts for the VM
   abort,
   pause_source,
@@ -79,9 +83,8 @@ class Migration {
  public:
   Migration() = default;
   explicit Migration(MigrationPlan plan) : plan_(std::move(plan)) {}
-  /// Follows a running migration that this controller did not start. Its mode is unknown before
-  /// the switch. So the time limit of a precopy applies, but with `mode: postcopy` nemuri tries to
-  /// switch it. nemuri restarts a lost VM only if this controller saw an incomplete copy of it.
+  /// Follows a running migration that this controller did not start. nemuri restarts a lost VM only
+  /// if this controller saw an incomplete copy of it.
   /// `ended`: the VM had already stopped on the target.
   static Migration adopted(MigrationPlan plan, Found how, reactor::Instant now, bool ended = false);
 
@@ -92,6 +95,12 @@ class Migration {
   const Evidence& evidence() const { return evidence_; }
   Phase phase() const;
   bool over() const { return is<phase::Finished>(); }
+  /// Null: the VM's memory is not being copied ahead of it.
+  const Convergence* precopy() const;
+  /// True while a Cancel would stop the migration, and leave the VM where it is.
+  bool may_cancel() const;
+  /// A guess. If the end is not in sight, the migration will take as long again as it has so far.
+  Duration time_left(reactor::Instant now) const;
   /// True if the VM, or its remains, may stay on two hosts until somebody repairs this.
   bool broken() const;
   /// True while nemuri resumes the migration or restarts the VM, and has not asked for help.
@@ -102,6 +111,8 @@ class Migration {
   std::optional<HostId> taken_to() const { return over() ? result().taken_to : std::nullopt; }
   /// Why the migration ended, or the last message about it.
   const Reason& reason() const { return reason_; }
+  /// None: libvirt has not sent them, which it does at the end.
+  const std::optional<ports::MigrationStats>& stats() const { return stats_; }
   reactor::Instant began_at() const { return began_at_; }
   /// The message that reports the VM's arrival on the target.
   Reason arrival() const;
@@ -164,6 +175,7 @@ class Migration {
   void record(const ResumeAsked& event, Context& context);
   void record(const Counted& event, Context&) { stats_ = event.stats; }
   void record(const EndDisconnected& event, Context& context);
+  void record(const Cancel& event, Context& context);
   void record(const auto&, Context&) {}  // the answers that only one phase waits for
   void reconcile(Context& context);
   void poll(Context& context);
@@ -182,7 +194,10 @@ class Migration {
   void step(phase::Outdated&, Context& context);
   void step(phase::Restarting& restarting, Context& context);
   void step(phase::Finished&, Context&) {}
-  void keep_to_limit(phase::Copying& copying, ports::MigrationMode mode, Context& context);
+  void await_switch(phase::Copying& copying, Context& context);
+  void watch_precopy(phase::Copying& copying, Context& context);
+  void converge(phase::Copying& copying, const ports::MigrationProgress& progress,
+                Context& context);
   void take_answers(PostcopyResume& resume, Context& context);
   void take_step(const PostcopyResume& resume, ResumeStep step, Context& context);
   void go_on(Restart& restart, Context& context);

@@ -1,6 +1,7 @@
 // The phases of a migration, each with its own data. Source: design.md §7.
 #pragma once
 
+#include "actors/migration/convergence.h"
 #include "actors/migration/postcopy_resume.h"
 #include "actors/migration/restart.h"
 
@@ -34,10 +35,14 @@ struct Preparing {
 };
 struct Copying {
   static constexpr auto kKind = "copying"sv;
-  std::optional<reactor::Instant> act_again_at{};  ///< set once the time limit is exceeded
-  std::int64_t switches = 0;  ///< attempts to switch to postcopy while no call of ours runs
+  reactor::Instant since{};
+  Convergence convergence{};
+  std::optional<reactor::Instant> read_at{since};  ///< of the progress; none: a read is running
+  std::optional<reactor::Instant> overdue_at{};    ///< when it was last found to be overdue
+  std::int64_t switches = 0;                       ///< attempts to switch to postcopy
   static void fields(auto& archive, auto& self) {
-    archive("act_again_at", self.act_again_at)("switches", self.switches);
+    archive("since", self.since)("convergence", self.convergence)("read_at", self.read_at);
+    archive("overdue_at", self.overdue_at)("switches", self.switches);
   }
 };
 struct Postcopy {

@@ -34,52 +34,87 @@ void Migration::step(phase::Preparing&, Context& context) {
   if (context.get<Begin>()) {
     began_at_ = context.now;
     context.ask(MigrationEffect::save_definition);
-  } else if (const auto* saved = context.get<DefinitionSaved>(); saved && saved->error) {
-    cause_ = *saved->error;
+  } else if (const auto* saved = context.get<DefinitionSaved>();
+             saved && (saved->error || aborted_)) {
+    cause_ = saved->error.value_or(cause_);
     fail(context);
   } else if (saved) {
-    enter(phase::Copying{}, {.code = Code::definition_saved}, context);
+    enter(phase::Copying{context.now}, {.code = Code::definition_saved}, context);
     context.ask(MigrationEffect::call);
   }
 }
 
 // Without our call nothing switches the migration, and a postcopy is very slow before the switch.
-// libvirt refuses if this is no postcopy or has not begun to copy, so try several times. For a
-// paused VM, the driver does not switch. It only asks who paused the VM.
+// libvirt refuses if it has not begun to copy, so try several times. For a paused VM, the driver
+// does not switch. It only asks who paused the VM.
 void Migration::step(phase::Copying& copying, Context& context) {
   constexpr std::int64_t kSwitches = 10;
   if (evidence_.switched())
     return enter(phase::Postcopy{}, progress(plan_, evidence_, context.event), context);
-  const MigrationMode mode = found_ == Found::begun ? plan_.mode : context.settings.mode;
-  if (context.get<RunsShort>() && !is_switched(plan_.mode) && !copying.act_again_at && !aborted_)
-    abort("its guest needs more memory at once", context);
-  if (context.get<Tick>()) keep_to_limit(copying, mode, context);
+  const bool at_once = plan_.method.mode == MigrationMode::postcopy;
+  if (context.get<Tick>())
+    at_once ? await_switch(copying, context) : watch_precopy(copying, context);
+  if (const auto* read = context.get<Progressed>(); read && !at_once) {
+    copying.read_at = context.now + context.settings.poll_interval;
+    if (read->progress) converge(copying, *read->progress, context);
+  }
   if (!context.polled || call_ == Call::running || !evidence_.source.job) return;
-  const bool slow = mode == MigrationMode::postcopy && copying.switches < kSwitches;
+  const bool slow = at_once && copying.switches < kSwitches;
   const bool paused = source() == DomainState::paused_migrating && !evidence_.source.paused;
   if (slow) ++copying.switches;
   if (slow || paused) context.ask(MigrationEffect::switch_over);
 }
 
-// Aborts or switches a precopy that exceeds its time limit. If a postcopy does not switch in time,
-// we only report it: libvirt cannot abort a migration while the source waits for the target's QEMU
-// to start.
-void Migration::keep_to_limit(phase::Copying& copying, MigrationMode mode, Context& context) {
-  constexpr std::int64_t kKibPerGib = 1 << 20;
-  constexpr Duration kActAgain{10'000};  // a request may get lost
+// If a postcopy does not switch in time, we only report it: libvirt cannot abort a migration while
+// the source waits for the target's QEMU to start.
+void Migration::await_switch(phase::Copying& copying, Context& context) {
+  const Duration limit = context.settings.status_timeout;
+  if (copying.overdue_at || context.now < began_at_ + limit) return;
+  copying.overdue_at = context.now;
+  report({Code::switch_overdue, {limit.count()}, plan_.target.text}, context);
+}
+
+// Aborts a precopy that sends nothing. Its start may take long: Nova has a queue of its own, and
+// the target may have to allocate all memory first.
+void Migration::watch_precopy(phase::Copying& copying, Context& context) {
+  constexpr std::int64_t kStartIsSlower = 10;
+  static constexpr Duration kMinSilence{10'000};  // several readings of the progress
+  constexpr Duration kAbortAgain{10'000};         // a request may get lost
+  if (copying.read_at && context.now >= *copying.read_at) {
+    copying.read_at.reset();
+    context.ask(MigrationEffect::read_progress);
+  }
+  const bool has_begun = copying.convergence.progress().has_value();
   const Duration limit =
-      plan_.mode == MigrationMode::postcopy
-          ? context.settings.status_timeout
-          : context.settings.precopy_timeout_per_gib * plan_.memory.count / kKibPerGib;
-  if (context.now < copying.act_again_at.value_or(began_at_ + limit)) return;
-  const bool first = !std::exchange(copying.act_again_at, context.now + kActAgain);
-  if (is_switched(plan_.mode)) {
-    if (first) report({Code::switch_overdue, {limit.count()}, plan_.target.text}, context);
-  } else if (mode == MigrationMode::precopy_then_postcopy) {
-    context.ask(MigrationEffect::switch_over);
-    if (first) report({Code::switched_at_limit, {limit.count()}}, context);
-  } else {
-    abort(to_text({Code::precopy_too_long, {limit.count()}}), context);
+      std::max(context.settings.status_timeout, kMinSilence) * (has_begun ? 1 : kStartIsSlower);
+  if (context.now < std::max(copying.since, copying.convergence.sent_at()) + limit ||
+      (copying.overdue_at && context.now < *copying.overdue_at + kAbortAgain))
+    return;
+  copying.overdue_at = context.now;
+  abort(aborted_ ? cause_ : to_text({Code::precopy_silent, {limit.count()}}), context);
+}
+
+// An abort and a switch are repeated while the precopy goes on. libvirt refuses both until QEMU
+// copies, and a request may get lost.
+void Migration::converge(phase::Copying& copying, const ports::MigrationProgress& progress,
+                         Context& context) {
+  const ConvergenceStep step = copying.convergence.take(
+      context.now, progress, {context.settings, plan_.memory, may_be_postcopy(plan_.method.mode)});
+  if (aborted_) return context.ask(MigrationEffect::abort);
+  const auto with = [&](Code code, std::int64_t value = 0) {
+    return Reason{code, {progress.pass, progress.dirty_s.count, value}};
+  };
+  switch (step) {
+    case ConvergenceStep::wait: return;
+    case ConvergenceStep::raise_downtime:
+      report(with(Code::downtime_raised, copying.convergence.downtime().count()), context);
+      return context.ask(MigrationEffect::set_downtime);
+    case ConvergenceStep::tell_throttled:
+      return report(with(Code::guest_throttled, progress.throttle_pct), context);
+    case ConvergenceStep::switch_over:
+      if (copying.switches++ == 0) report(with(Code::switched_late), context);
+      return context.ask(MigrationEffect::switch_over);
+    case ConvergenceStep::give_up: return abort(to_text(with(Code::precopy_given_up)), context);
   }
 }
 
@@ -96,8 +131,8 @@ void Migration::step(phase::Recovering& resume, Context& context) {
   if (context.get<Tick>()) take_step(resume, resume.waited(context.now, context.settings), context);
   if (!context.polled) return;
   if (!resume.progresses() && runs_here(source()) && evidence_.source.job)
-    return enter(phase::Copying{}, {Code::status_checked, {}, plan_.source.text, "copying"},
-                 context);
+    return enter(phase::Copying{context.now},
+                 {Code::status_checked, {}, plan_.source.text, "copying"}, context);
   if (!resume.progresses() && evidence_.ran_on && are_halves(source(), target()))
     return enter(phase::Outdated{}, {Code::ran_meanwhile, {}, evidence_.ran_on->text}, context);
   // In an adopted migration, a working copy on the target may belong to another source.

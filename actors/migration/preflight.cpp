@@ -22,8 +22,9 @@ namespace {
 constexpr std::int64_t kResumes = 8'005'000;  // first libvirt with VIR_MIGRATE_POSTCOPY_RESUME
 // In these versions, each resume crashes the target's libvirtd (libvirt.md §2).
 constexpr std::int64_t kResumeCrashes = 11'002'000, kResumeRepaired = 11'004'000;
-constexpr std::int64_t kEmulatedPrecopy = 10'000'000;  // QEMU 7.2 loses writes without KVM
-constexpr std::int64_t kQemuRecovers = 3'000'000;      // first version with migrate-recover
+constexpr std::int64_t kEmulatedPrecopy = 10'000'000;      // QEMU 7.2 loses writes without KVM
+constexpr std::int64_t kQemuRecovers = 3'000'000;          // first version with migrate-recover
+constexpr std::int64_t kStreamsWithPostcopy = 10'001'000;  // 7.2 accepts this pair, and may crash
 constexpr std::int64_t kMinor = 1'000;  // libvirt's version numbers: 8.5.0 is 8005000
 constexpr Kib kUsualHugePage{2'048};
 constexpr reactor::Duration kClocksApart{1'000};
@@ -194,6 +195,14 @@ void qemu(const Move& move, Report& report) {
     report.add(precopy, Check::qemu, "upgrade QEMU of the target",
                "QEMU {} on {} is older than {} on {}, and may reject the VM", version(to),
                move.target.host.text, version(from), move.source.host.text);
+}
+
+void emulation(const Move& move, Report& report) {
+  if (may_be_postcopy(move.mode) || precopy_is_safe(move)) return;
+  report.add(
+      no, Check::qemu, "allow postcopy, or use KVM or QEMU 10",
+      "it may move only by precopy, but without KVM, QEMU {} on {} corrupts a guest that way",
+      version(move.source.capabilities->qemu_version), move.source.host.text);
 }
 
 // A definition that has never run may leave architecture and machine type to libvirt.
@@ -372,9 +381,9 @@ void agent(const Move& move, Report& report) {
                  side->host.text);
 }
 
-constexpr std::array kChecks{blockers,    resources,  libvirt, qemu, guest_kind,   cpu,
-                             userfaultfd, huge_pages, memory,  name, half_started, saved_before,
-                             same_host,   address,    clock,   agent};
+constexpr std::array kChecks{blockers,     resources,   libvirt,    qemu,   emulation, guest_kind,
+                             cpu,          userfaultfd, huge_pages, memory, name,      half_started,
+                             saved_before, same_host,   address,    clock,  agent};
 
 std::optional<Finding> first_finding(const Move& move, Severity min) {
   Report report{move, min};
@@ -410,6 +419,24 @@ std::optional<Finding> obstacle_to_start(const ports::VmRequirements& vm, const 
 
 std::optional<Finding> why_precopy(const Move& move) {
   return first_finding(move, precopy);
+}
+
+ports::MigrationMode safe_mode(const Move& move) {
+  using ports::MigrationMode;
+  if (move.mode == MigrationMode::precopy) return move.mode;
+  if (!precopy_is_safe(move)) return MigrationMode::postcopy;
+  Report report{move, precopy};
+  for (const auto check : {blockers, libvirt, qemu, userfaultfd})
+    check(move, report);
+  return report.found().empty() ? move.mode : MigrationMode::precopy;
+}
+
+// After the switch, only one connection carries data.
+bool allows_streams(const Move& move, ports::MigrationMode mode) {
+  const ports::HostCapabilities *from = move.source.capabilities, *to = move.target.capabilities;
+  if (!from || !to || from->qemu_version != to->qemu_version || move.by_manager) return false;
+  return mode == ports::MigrationMode::precopy ||
+         (mode == ports::MigrationMode::automatic && from->qemu_version >= kStreamsWithPostcopy);
 }
 
 }  // namespace actors::preflight

@@ -79,7 +79,7 @@ struct Move {
   HostSide source, target;
   const ports::GuestCpu* cpu = nullptr;    ///< the VM's CPU model
   const ports::CpuVerdict* fit = nullptr;  ///< whether the target has this CPU
-  ports::MigrationMode mode = ports::MigrationMode::postcopy;
+  ports::MigrationMode mode = ports::MigrationMode::automatic;
   std::vector<std::string> allowed{};  ///< VmRule::allow of the VM's rules
   bool by_manager = false;  ///< another manager migrates the VM, and prepares the target for it
 };
@@ -95,5 +95,12 @@ std::optional<Finding> obstacle_to_start(const ports::VmRequirements& vm, const 
 
 /// Returns why the VM must move by precopy instead of `move.mode`. None: that mode is safe.
 std::optional<Finding> why_precopy(const Move& move);
+
+/// What is left of `move.mode` if only one method is safe. This is fast, and only looks at the VM's
+/// definition and the software of the hosts. So ask why_precopy() before a migration.
+ports::MigrationMode safe_mode(const Move& move);
+
+/// True if QEMU can send the VM over several connections (multifd) in this mode.
+bool allows_streams(const Move& move, ports::MigrationMode mode);
 
 }  // namespace actors::preflight

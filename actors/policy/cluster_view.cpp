@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "actors/policy/tuning.h"
 #include "actors/pool/blockers.h"
 #include "actors/pool/inhibited.h"
 #include "actors/pool/memory.h"
@@ -33,6 +34,10 @@ void guess_own_use(std::span<HostView> hosts) {
     const HostLoad& load = view.host->load;
     view.cpu.now = view.cpu.usual = load.sampled_at() ? std::min(load.own(), *min) : *min;
   }
+}
+
+bool stays_for_long(reactor::Instant now, const Migration* migration) {
+  return migration && migration->precopy() && migration->time_left(now) > tuning::kPeakHorizon;
 }
 
 }  // namespace
@@ -81,13 +86,15 @@ std::span<HostView> ClusterView::hosts() {
   return hosts_;
 }
 
-// The samples of a migrating VM come from both hosts. Those of the target may already be higher.
+// The samples of a migrating VM come from both hosts. Those of the target may already be higher. A
+// VM whose copy is far from its end needs the CPU of both.
 void ClusterView::send_ahead(const VmId& id, const HostId& target) {
   const auto found = pool_.hosts.find(target);
   HostView* to = found == pool_.hosts.end() ? nullptr : find(found->second);
   if (!to) return;
   VmView& view = vm(id);
   if (view.host) count(view, *view.host, -1);
+  if (view.host && stays_for_long(now_, pool_.migration_of(id))) view.host->cpu.add(view.cpu);
   if (to->awake) {
     const CpuDemand there = to->host->load.demand(id);
     to->cpu.add(there, -1);
@@ -119,7 +126,6 @@ VmView& ClusterView::vm(const VmId& id) {
                           .cpu = awake ? host->load.demand(id) : CpuDemand{},
                           .memory = pool_.memory_of(id),
                           .full_memory = known.max_memory + pool_.settings.vm_overhead,
-                          .migration_takes = pool_.speed.time_for(pool_.memory_to_copy(id)),
                           .movable = awake && !known.actor.fixed(now_) && !why_pinned(pool_, id) &&
                                      !keeps_in_place(pool_, id, Motive::overload),
                           .from = view,
@@ -144,6 +150,12 @@ VmViews ClusterView::group_of(VmView& vm) {
   for (const VmId& id : with_partners(pool_, vm.id, planned_))
     out.push_back(&this->vm(id));
   return out;
+}
+
+const Transfer& ClusterView::transfer(const VmView& vm) {
+  const auto [entry, is_new] = transfers_.try_emplace(&vm);
+  if (is_new) entry->second = transfer_of(pool_, vm.id);
+  return entry->second;
 }
 
 const Series& ClusterView::series(const VmView& vm) {

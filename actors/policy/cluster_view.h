@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "actors/policy/filters.h"
+#include "actors/pool/migration_cost.h"
 
 namespace actors {
 
@@ -49,8 +50,7 @@ struct VmView {
   const LoadHistory* history = nullptr;  ///< null: it has none yet
   CpuDemand cpu;
   Kib memory, full_memory;  ///< with its reservation, and with its maximum
-  Duration migration_takes{};
-  bool movable = false;  ///< a policy may move it now
+  bool movable = false;     ///< a policy may move it now
   /// Its host before this plan, and after the moves so far. Null: conf.yaml no longer has it.
   HostView *from = nullptr, *host = nullptr;
 
@@ -86,6 +86,8 @@ class ClusterView {
   VmViews vms_on(const HostView& host);
   /// The VM, and those on its host that a rule keeps together with it.
   VmViews group_of(VmView& vm);
+  /// What its migration would have to send. Only for a VM that is `movable`.
+  const Transfer& transfer(const VmView& vm);
   const Series& series(const VmView& vm);
   /// The sum for the VMs that the host has now, wherever they ran at that time.
   const Series& series(const HostView& host);
@@ -130,6 +132,7 @@ class ClusterView {
   Scope scope_;
   std::vector<HostView> hosts_;
   std::map<VmId, VmView> vms_;
+  std::map<const VmView*, Transfer> transfers_;
   std::map<const VmView*, Series> vm_series_;
   std::map<const HostView*, Series> host_series_;
   Planned planned_;

@@ -29,6 +29,11 @@ bool keeps_a_vm(const Pool& pool, const Host& host) {
   });
 }
 
+bool is_smaller(const HostView& a, const HostView& b) {
+  return a.vms + tuning::kSmallerByVms <= b.vms ||
+         a.memory <= b.memory * tuning::kSmallerMemoryPct / 100;
+}
+
 // True if `a` uses less power than `b` when idle, or for each core, or for its memory.
 bool beats(const HostView& a, const HostView& b) {
   const auto less = [](Milliwatts left, Milliwatts right) {
@@ -58,7 +63,7 @@ Instant Consolidation::last_arrival(const HostView& host) const {
 Instant Consolidation::pays_at(const HostView& host) const {
   const Instant last = last_arrival(host);
   if (last <= Instant{}) return last;
-  const Duration takes = cluster_.pool().speed.time_for(host.memory);
+  const Duration takes = cluster_.pool().speed.time_for(host.memory, *host.host);
   return last + std::max(host.host->terms.stay.hold,
                          takes + tuning::kPowerCycleFactor * host.host->actor.profile().up_takes);
 }
@@ -71,12 +76,11 @@ Duration Consolidation::horizon(const HostView& host) const {
 
 // Ranks the drains by what they are likely to save.
 Millijoules Consolidation::promise(const HostView& host) const {
-  VmView all;
-  all.migration_takes = cluster_.pool().speed.time_for(host.memory) / host.vms;
+  const Duration takes = cluster_.pool().speed.time_for(host.memory, *host.host) / host.vms;
   const std::int64_t discount_pct =
       std::min<std::int64_t>(host.fullness(), 1'000) * tuning::kFullHostDiscountPct / 1'000;
   return CostModel::to_keep_on(host) * tuning::kDrainHorizon * (100 - discount_pct) / 100 -
-         packer_.model().migration(all) * host.vms;
+         packer_.model().migration(takes) * host.vms;
 }
 
 // A quick and generous check, before the search.
@@ -172,8 +176,7 @@ std::vector<Note> Consolidation::run(std::int64_t& turn) {
   std::ranges::sort(ranked);
   if (ranked.empty()) return {};
   for (const auto& [rank, host] : waiting)
-    if (rank < ranked.front().first &&
-        host->vms + tuning::kSmallerByVms <= ranked.front().second->vms &&
+    if (rank < ranked.front().first && is_smaller(*host, *ranked.front().second) &&
         !keeps_a_vm(cluster_.pool(), *host->host))
       packer_.close(*host);
   for (const auto& [rank, host] : ranked)

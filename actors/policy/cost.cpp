@@ -38,7 +38,8 @@ std::int64_t expected_excess(std::int64_t mean, std::int64_t variance, std::int6
 
 }  // namespace
 
-// Peaks that repeat count with their average, but without the largest.
+// Peaks that repeat count with their average, but without the largest. A single peak counts less if
+// it was shorter than the horizon.
 Peaks peaks_of(const Series& series, Mcores limit) {
   std::int64_t sum = 0, peak = 0, largest = 0, pause = 0, longest = 0, slots = 0;
   std::int64_t recorded = series.front() > 0 ? tuning::kBootSlots : 0, highest = 0;
@@ -58,10 +59,11 @@ Peaks peaks_of(const Series& series, Mcores limit) {
   }
   const bool goes_on =
       longest > 0 && pause <= longest * tuning::kPeaksStoppedPct / 100 + tuning::kPeaksStoppedSlots;
-  return {{goes_on ? (sum - largest) / slots : 0},
-          {highest * tuning::kSinglePeakPct / 100},
-          goes_on,
-          longest > 0 || (sum > 0 && pause > 0)};
+  return {
+      {goes_on ? (sum - largest) / slots : 0},
+      {std::min(highest, largest / (tuning::kPeakHorizon / kSlot)) * tuning::kSinglePeakPct / 100},
+      goes_on,
+      longest > 0 || (sum > 0 && pause > 0)};
 }
 
 CostModel::CostModel(ClusterView& cluster, Shortage shortage)
@@ -136,10 +138,24 @@ Milliwatts CostModel::to_keep_on(const HostView& host) {
   return host.may_sleep || !host.awake ? host.watts.idle - host.watts.asleep : Milliwatts{};
 }
 
-// Both hosts are busy with the migration.
 Millijoules CostModel::migration(const VmView& vm) const {
-  const Milliwatts slowdown = price(vm.cpu.now.count * tuning::kMigrationSlowdownPct / 100);
-  return idle_ * tuning::kMigrationPenalty + (idle_ * 2 + slowdown) * vm.migration_takes;
+  const Transfer& transfer = cluster_.transfer(vm);
+  const Mcores lack = vm.from->host->load.demand().lack;
+  const bool at_once = postcopy_pays(transfer, vm.cpu.now, lack);
+  const MigrationCost cost =
+      cost_of(transfer, at_once ? ports::MigrationMode::postcopy : transfer.mode);
+  return migration(cost.takes) +
+         Millijoules{core_.count * (cost.loss(vm.cpu.now, lack) / 10) / 100};
+}
+
+// Both hosts are busy with the migration.
+Millijoules CostModel::migration(Duration takes) const {
+  return idle_ * tuning::kMigrationPenalty + idle_ * 2 * takes;
+}
+
+bool CostModel::spare_pays(const HostView& spare) const {
+  return price(spare.capacity.count) * spare.host->actor.profile().up_takes >
+         (spare.watts.idle - spare.watts.asleep) * std::chrono::days{1};
 }
 
 }  // namespace actors

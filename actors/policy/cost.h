@@ -56,7 +56,12 @@ class CostModel {
   Peaks peaks(const HostView& host) const;
   /// How much more the host uses if it is on and idle, instead of asleep.
   static Milliwatts to_keep_on(const HostView& host);
+  /// Includes the CPU that the VM's host lacks until the VM has left.
   Millijoules migration(const VmView& vm) const;
+  /// Only the part that every migration has.
+  Millijoules migration(Duration takes) const;
+  /// True if an empty host is worth its idle power, even if it saves only one boot a day.
+  bool spare_pays(const HostView& spare) const;
 
  private:
   Cost smooth(const HostView& host, const CpuDemand& cpu) const;

@@ -1,5 +1,8 @@
 #include "actors/policy/move_budget.h"
 
+#include "actors/policy/tuning.h"
+#include "actors/pool/migration_cost.h"
+
 namespace actors {
 
 using reactor::Instant;
@@ -7,6 +10,12 @@ using reactor::Instant;
 namespace {
 
 constexpr Duration kHour{3'600'000};
+constexpr Duration kShortWait{60'000};  // a VM always waits so long for its link
+
+// True if nobody should wait for the migration, because it may hang.
+bool is_overdue(Instant now, const Migration& migration) {
+  return now - migration.began_at() > 4 * migration.plan().takes + kShortWait;
+}
 
 }  // namespace
 
@@ -35,7 +44,7 @@ bool has_free_slot(const Pool& pool, const VmActor& vm) {
   if (const auto max = source.limits.max_outgoing;
       max && std::ranges::count_if(source.use.leaving, holds_slot) >= *max)
     return false;
-  constexpr std::int64_t kMin = 8;
+  constexpr std::int64_t kMin = 16;
   const std::int64_t usual = std::max(std::ssize(pool.in_order()) / 2, kMin);
   const auto free = pool.settings.migration.max_parallel.value_or(usual) - pool.slots(Slot::held);
   const auto has_share = [&](const HostId& host, const HostId& peer) {
@@ -50,6 +59,46 @@ bool has_free_slot(const Pool& pool, const VmActor& vm) {
     return std::max(of_host / 3, of_both - 1) < free;
   };
   return free > 0 && has_share(vm.host(), vm.target()) && has_share(vm.target(), vm.host());
+}
+
+std::vector<VmId> link_users(const Pool& pool, const VmId& vm) {
+  const VmActor& own = pool.vms.at(vm).actor;
+  std::vector<VmId> out;
+  for (const VmId& id : pool.hosts.at(own.host()).use.leaving)
+    if (id != vm && pool.vms.at(id).actor.slot() == Slot::held) out.push_back(id);
+  for (const VmId& id : pool.hosts.at(own.target()).use.coming)
+    if (const VmActor& other = pool.vms.at(id).actor;
+        other.slot() == Slot::held && other.host() != own.host())
+      out.push_back(id);
+  return out;
+}
+
+LinkTurn link_turn(Instant now, const Pool& pool, const VmId& vm) {
+  if (follows_paper(pool.settings)) return LinkTurn::copies;
+  const VmActor& actor = pool.vms.at(vm).actor;
+  std::int64_t ahead = 0;
+  Duration first_ends = Duration::max();
+  for (const VmId& other : link_users(pool, vm)) {
+    const Migration* migration = pool.migration_of(other);
+    if (migration && is_overdue(now, *migration)) continue;
+    ++ahead;
+    first_ends = std::min(first_ends, migration ? migration->time_left(now) : Duration{});
+  }
+  const bool urgent = actor.motive() == Motive::overload;
+  if (!urgent && (ahead == 0 || first_ends <= kShortWait))  // quicker
+    return ahead == 0 ? LinkTurn::copies : LinkTurn::waits;
+  Transfer transfer = transfer_of(pool, vm, &pool.hosts.at(actor.target()));
+  const HostLoad& source = pool.hosts.at(actor.host()).load;
+  const Mcores cpu = source.demand(vm).now, lack = source.demand().lack;
+  const Duration rest = std::max(tuning::kShortestOverload, now - actor.since());
+  if (urgent && (ahead == 0 ? postcopy_pays(transfer, cpu, lack)
+                            : sharing_pays(transfer, cpu, lack, ahead, rest)))
+    return LinkTurn::switches;
+  transfer.link_s = std::max(transfer.link_s / (1 + ahead), Kib{1});
+  const bool overtakes =
+      first_ends > std::max(kShortWait, cost_of(transfer, transfer.mode).takes) &&
+      transfer.converges();
+  return ahead == 0 || overtakes ? LinkTurn::copies : LinkTurn::waits;
 }
 
 }  // namespace actors

@@ -24,4 +24,16 @@ class MoveBudget {
 /// and needs none to resume.
 bool has_free_slot(const Pool& pool, const VmActor& vm);
 
+/// The other VMs with a slot that leave the VM's host, or go to its target.
+std::vector<VmId> link_users(const Pool& pool, const VmId& vm);
+
+enum class LinkTurn {
+  waits,
+  copies,   ///< it may begin now, in its usual mode
+  switches  ///< it may begin now, and a postcopy at once loses the least work
+};
+/// Copies take turns on a link, because each would be slower and might not converge. But a VM need
+/// not wait for a much longer migration, and the postcopies of an overload may all begin at once.
+LinkTurn link_turn(reactor::Instant now, const Pool& pool, const VmId& vm);
+
 }  // namespace actors

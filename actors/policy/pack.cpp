@@ -14,11 +14,17 @@ using reactor::Instant;
 
 namespace {
 
-// A VM that is alone on its host would need as much elsewhere, unless it has to wait for CPU.
+bool has_high_average(const Pool& pool, const Host& host) {
+  return pool.load_pct(host).value_or(0) >= pool.settings.pack_overload_average_pct;
+}
+
+// vCPUs also wait on a host that is not full, by chance or for their quota. A VM that is alone on
+// its host would need as much elsewhere, unless it has to wait for CPU.
 bool is_overloaded(const Pool& pool, const Host& host) {
   const std::int64_t all = pool.capacity(host).count;
   const bool busy = host.load.latest().count * 100 >= all * pool.settings.pack_overload_now_pct &&
-                    pool.load_pct(host).value_or(0) >= pool.settings.pack_overload_average_pct;
+                    (host.load.latest_wait().count * 100 >= all * tuning::kWaitPct ||
+                     has_high_average(pool, host));
   return busy && host.position && host.actor.state() == HostState::awake &&
          (host.use.residents.size() > 1 ||
           host.load.demand().lack.count * 100 > all * tuning::kLoneVmLackPct);
@@ -32,7 +38,10 @@ Reason figures(ReasonCode code, const Pool& pool, const Host& host) {
 }
 
 Reason why_it_leaves(const Pool& pool, const Host& host, const VmId& vm) {
-  Reason why = figures(ReasonCode::host_overloaded, pool, host);
+  Reason why =
+      has_high_average(pool, host)
+          ? figures(ReasonCode::host_overloaded, pool, host)
+          : Reason{ReasonCode::vcpus_wait, {host.load.latest_wait().count}, host.name().text};
   why.values.push_back(host.load.latest(vm).count);
   return why;
 }
@@ -59,35 +68,43 @@ bool waits_for_a_boot(const VmViews& vms) {
 
 // A wrong forecast must not keep a host overloaded, nor make it wait for a boot. So the search is
 // repeated without the history if it has found no place, or only a slow one.
+//
+// An overload that has just begun may be over in seconds. So it gets neither a boot nor a move that
+// pays only after hours.
 void end_overload(ClusterView& cluster, HostView& host, const Packer::Why& why) {
   const std::size_t before = cluster.steps();
   const VmViews vms = cluster.vms_on(host);
+  const bool lasts = has_high_average(cluster.pool(), *host.host);
   Packer{cluster, Shortage::both}.relieve(host, Motive::overload, tuning::kPeakHorizon, why);
   if (waits_for_a_boot(vms)) {
     cluster.undo(before);
     Packer{cluster, Shortage::present}.relieve_at_once(host, tuning::kPeakHorizon, why);
-    Packer{cluster, Shortage::both}.relieve(host, Motive::overload, tuning::kPeakHorizon, why);
+    if (lasts)
+      Packer{cluster, Shortage::both}.relieve(host, Motive::overload, tuning::kPeakHorizon, why);
   }
-  if (is_too_full(cluster, host))
+  if (lasts && is_too_full(cluster, host))
     Packer{cluster, Shortage::present}.relieve(host, Motive::overload, tuning::kLastResortHorizon,
                                                why);
 }
 
-// Tickets are given in the order of the requests. So the VMs of a drain leave the queue of a host
-// that an overload needs. A later review drains again.
-std::vector<Stay> give_way(const Pool& pool, const std::vector<Move>& moves) {
+// Tickets are given in the order of the requests. So the VMs of a drain that have not begun give up
+// their places, if an overload needs them. A later review drains again.
+std::vector<Stay> give_way(ClusterView& cluster, const std::vector<Move>& moves) {
+  const Pool& pool = cluster.pool();
   std::vector<Stay> out;
-  for (const VmId& id : pool.in_state(VmState::pending)) {
-    const VmActor& vm = pool.vms.at(id).actor;
-    const auto urgent = std::ranges::find_if(moves, [&](const Move& move) {
-      return move.motive == Motive::overload && move.to == vm.target();
-    });
-    if (vm.motive() == Motive::drain && urgent != moves.end())
-      out.push_back({id,
-                     {.code = ReasonCode::makes_room_for,
-                      .about = urgent->to.text,
-                      .detail = as_name(pool.name_of_vm(urgent->vm))}});
-  }
+  for (const VmState state : {VmState::pending, VmState::waiting})
+    for (const VmId& id : pool.in_state(state)) {
+      const VmActor& vm = pool.vms.at(id).actor;
+      const auto urgent = std::ranges::find_if(moves, [&](const Move& move) {
+        return move.motive == Motive::overload && move.to == vm.target();
+      });
+      if (vm.motive() == Motive::drain && vm.slot() != Slot::held && urgent != moves.end() &&
+          cluster.find(pool.hosts.at(urgent->to))->free_tickets < 0)
+        out.push_back({id,
+                       {.code = ReasonCode::makes_room_for,
+                        .about = urgent->to.text,
+                        .detail = as_name(pool.name_of_vm(urgent->vm))}});
+    }
   return out;
 }
 
@@ -137,7 +154,9 @@ Mcores unknown_need(ClusterView& cluster) {
     const bool relieved = std::ranges::any_of(host.use.leaving, [&](const VmId& vm) {
       return cluster.pool().vms.at(vm).actor.motive() == Motive::overload;
     });
-    if (view.awake && (relieved || is_overloaded(cluster.pool(), host)) &&
+    if (view.awake &&
+        (relieved ||
+         (is_overloaded(cluster.pool(), host) && has_high_average(cluster.pool(), host))) &&
         !has_had_a_peak(cluster, host))
       lack = lack + host.load.demand().lack;
     if (view.usable && host.actor.state() == HostState::waking)
@@ -148,11 +167,23 @@ Mcores unknown_need(ClusterView& cluster) {
   return slow ? lack * tuning::kUnknownLackFactor : Mcores{};
 }
 
+// With a high `pack.performance`, one empty host stays awake if its boot is slow.
+std::set<HostId> warm_spare(ClusterView& cluster) {
+  const CostModel model{cluster, Shortage::expected};
+  const auto pays = [&](const HostView& host) {
+    return host.host->actor.profile().is_slow() && model.spare_pays(host);
+  };
+  if (std::ranges::none_of(cluster.hosts(), pays)) return {};
+  for (const Host* host : spare_hosts(cluster.pool()))
+    if (cluster.find(*host)->vms == 0) return {host->name()};
+  return {};
+}
+
 // `growth`: the CPU that should stay free.
 std::set<HostId> wakes_for(ClusterView& cluster, Mcores growth) {
   const Mcores unknown = unknown_need(cluster);
   Mcores free = cluster.free_cpu();
-  std::set<HostId> out;
+  std::set<HostId> out = warm_spare(cluster);
   if (free >= std::max(growth, unknown)) return out;
   for (const Host* host : spare_hosts(cluster.pool())) {
     const HostView& view = *cluster.find(*host);
@@ -168,6 +199,13 @@ std::set<HostId> wakes_for(ClusterView& cluster, Mcores growth) {
 
 }  // namespace
 
+Terms Pack::terms(const Pool& pool, const Host& host) const {
+  Terms out = Policy::terms(pool, host);
+  out.stay.returns = ReturnRule::refuses;
+  out.admission.tickets = pool.settings.tickets.value_or(tuning::kTickets);
+  return out;
+}
+
 Plan Pack::plan(ClusterView& cluster) {
   Plan plan{.stays = needless_moves(cluster, cluster.settings().pack_overload_average_pct)};
   if (!plan.stays.empty()) return plan;
@@ -180,7 +218,7 @@ Plan Pack::plan(ClusterView& cluster) {
   if (cluster.steps() == 0 && cluster.now() < review_at_) return plan;
   if (cluster.steps() == 0) review(cluster, plan);
   plan.moves = cluster.moves();
-  plan.stays = give_way(cluster.pool(), plan.moves);
+  plan.stays = give_way(cluster, plan.moves);
   plan.wakes = wakes_for(cluster, headroom_);
   return plan;
 }
@@ -195,7 +233,7 @@ void Pack::relieve(ClusterView& cluster, const Host& host, Plan& plan) {
     stuck = {cluster.now() + tuning::kReliefInterval, why_in_doubt(pool, host.name())};
     if (!stuck.why && is_too_full(cluster, view)) {
       end_overload(cluster, view, why);
-      if (cluster.steps() == before && host.use.leaving.empty())
+      if (cluster.steps() == before && host.use.leaving.empty() && has_high_average(pool, host))
         stuck.why = why_none_left(cluster, view);
     }
   }

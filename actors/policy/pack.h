@@ -9,6 +9,7 @@ namespace actors {
 
 class Pack final : public Policy {
  public:
+  Terms terms(const Pool& pool, const Host& host) const override;
   Plan plan(ClusterView& cluster) override;
   std::string state() const override;
   bool restore(std::string_view state) override;

@@ -34,10 +34,11 @@ void Packer::undo(const Mark& mark) {
   targets_ = mark.targets;
 }
 
-// Only groups whose VMs may all move.
+// Only groups whose VMs may all move, and would arrive.
 std::vector<Packer::Group> Packer::groups_on(const HostView& host, Motive motive) {
   const auto may_move = [&](const VmView* vm) {
-    return vm->movable && !(saves_power(motive) && keeps_in_place(cluster_.pool(), vm->id, motive));
+    return vm->movable && cluster_.transfer(*vm).arrives() &&
+           !(saves_power(motive) && keeps_in_place(cluster_.pool(), vm->id, motive));
   };
   std::vector<Group> out;
   std::set<const VmView*> partners;

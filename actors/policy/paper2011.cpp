@@ -175,7 +175,7 @@ Terms Paper2011::terms(const Pool& pool, const Host& host) const {
   out.spare = !warehouse;
   if (warehouse) out.stay.hold = settings.hold_warehouse;
   if (warehouse) return out;
-  out.stay.leave_below_pct = settings.return_threshold_pct;
+  out.stay.returns = ReturnRule::asks;
   out.admission.vms = out.admission.tickets = settings.vms_per_server_node;
   return out;
 }

@@ -37,7 +37,7 @@ Terms Policy::terms(const Pool& pool, const Host& host) const {
   const Settings& settings = pool.settings;
   return {.stay = {.hold = settings.hold_default},
           .admission = {
-              .tickets = settings.tickets,
+              .tickets = settings.tickets.value_or(1),
               .queue_limit = 1'000,
               .max = {Mcores{pool.capacity(host).count * settings.admission_max_cpu_pct / 100},
                       memory_to_admit(pool, host)},

@@ -20,6 +20,11 @@ inline constexpr Duration kPeakHorizon = 5min;  // planetlab_equal
 inline constexpr Duration kRepeatedPeakHorizon = 1h;  // planetlab_equal
 /// The same for an overload that nothing cheaper has ended. Almost any move pays then.
 inline constexpr Duration kLastResortHorizon = 12h;  // pack_test.cpp
+/// A full host is overloaded at once if its vCPUs wait for this share of its CPU.
+inline constexpr std::int64_t kWaitPct = 10;  // large_overload
+/// An overload is expected to last as long again as it has so far, but at least for this time. VMs
+/// share a link only if that pays within it.
+inline constexpr Duration kShortestOverload = 40s;  // large_overload, huge_vm
 /// A VM that is alone on its host moves only if it lacks this share of the host's CPU.
 inline constexpr std::int64_t kLoneVmLackPct = 5;
 /// An overload counts until the load has fallen by this part of the distance from the overload
@@ -64,8 +69,8 @@ inline constexpr Duration kGrowthWarmUp = 1min;
 
 /// Each migration costs a host's idle power for this time. It stands for the risk.
 inline constexpr Duration kMigrationPenalty = 150s;  // cascade
-/// The share of its speed that a VM loses while it migrates.
-inline constexpr std::int64_t kMigrationSlowdownPct = 10;  // planetlab_equal
+/// So many VMs may be on their way to one host, unless `admission.tickets` is set.
+inline constexpr std::int64_t kTickets = 8;  // large_overload
 /// A drain must pay within this time, plus the time since the host's last arrival, up to a limit.
 inline constexpr Duration kDrainHorizon = 1h;      // cascade
 inline constexpr Duration kMaxHorizonBonus = 12h;  // desktops
@@ -75,9 +80,10 @@ inline constexpr std::int64_t kPowerCycleFactor = 2;  // huge_vm
 inline constexpr std::int64_t kEfficientHostPct = 90;  // morning
 /// The drain of a full host ranks lower by this share, because its VMs may not fit elsewhere.
 inline constexpr std::int64_t kFullHostDiscountPct = 50;  // planetlab_equal
-/// A host that waits for a hold takes no VMs from a drain if it has so many VMs fewer. Otherwise
-/// these VMs would soon move again.
-inline constexpr std::int64_t kSmallerByVms = 2;  // huge_vm
+/// A host that waits for a hold takes no VMs from a drain if it has so many VMs fewer, or this
+/// share of the memory. Otherwise these VMs would soon move again.
+inline constexpr std::int64_t kSmallerByVms = 2;       // huge_vm
+inline constexpr std::int64_t kSmallerMemoryPct = 50;  // huge_vm_short_peaks
 /// Costs within this step count as equal. Then the fullest host wins, so that others can be
 /// emptied.
 inline constexpr Milliwatts kCostStep{1'000};  // planetlab_equal

@@ -39,7 +39,7 @@ ports::MigrateCall call_of(const Pool& pool, const MigrationPlan& plan) {
   return {.vm = plan.vm,
           .source = plan.source,
           .target = plan.target,
-          .mode = plan.mode,
+          .method = plan.method,
           .bandwidth_mib_s = settings.bandwidth_mib_s,
           .postcopy_bandwidth_mib_s = settings.postcopy_bandwidth_mib_s,
           .target_uri = checked_uri(pool, target),

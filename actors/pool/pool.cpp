@@ -178,17 +178,40 @@ Kib Pool::memory_of(const VmId& id) const {
   return vm.max_memory - std::min(vm.reclaimable, vm.max_memory) + settings.vm_overhead;
 }
 
-// One migration that hangs must not make all others look too expensive.
-void MigrationSpeed::add(Kib copied, Duration took) {
-  took = std::min(took, 4 * time_for(copied) + std::chrono::seconds{10});
-  copied_ = {copied_.count * 7 / 8 + std::min(copied.count, kMaxAmount)};
-  took_ = took_ * 7 / 8 + took;
+std::optional<std::int64_t> link_mbit(const Host& source, const Host& target) {
+  static constexpr std::int64_t kMax = 1'000'000;
+  const auto of = [](const Host& host) {
+    const auto& info = host.actor.info();
+    return info && info->facts ? std::min(info->facts->link_mbit.value_or(0), kMax) : 0;
+  };
+  const std::int64_t slower = std::min(of(source), of(target));
+  return slower > 0 ? std::optional{slower} : std::nullopt;
 }
 
-Duration MigrationSpeed::time_for(Kib memory) const {
+// One migration that hangs must not make all others look too expensive.
+void MigrationSpeed::add(Kib sent, Duration took) {
+  constexpr Kib kMax{std::int64_t{1} << 36};
+  sent = std::min(sent, kMax);
+  if (sent <= Kib{} || took <= Duration{}) return;
+  if (sent_ > Kib{})
+    took = std::min(took, took_ * (4'000 * sent.count / sent_.count) / 1'000 + Duration{10'000});
+  sent_ = sent_ * 7 / 8 + sent;
+  took_ = took_ * 7 / 8 + std::min<Duration>(took, std::chrono::hours{24});
+}
+
+// One stream reaches about 10 Gbit/s.
+Kib MigrationSpeed::between(const Host& source, const Host& target) const {
+  constexpr std::int64_t kKibOfMbit = 110, kUsualMbit = 1'000, kMaxMbitOfStream = 10'000;
+  const auto mbit = link_mbit(source, target);
+  if (took_ <= Duration{})
+    return {std::min(mbit.value_or(kUsualMbit), kMaxMbitOfStream) * kKibOfMbit};
+  const Kib measured = std::max(sent_ * 1'000 / took_.count(), Kib{1});
+  return mbit ? std::min(measured, Kib{*mbit * kKibOfMbit}) : measured;
+}
+
+Duration MigrationSpeed::time_for(Kib memory, const Host& source) const {
   constexpr Duration kMax = std::chrono::hours{24};
-  const std::int64_t kib_per_ms = copied_.count / std::max<std::int64_t>(took_.count(), 1);
-  return std::min(Duration{memory.count / std::max<std::int64_t>(kib_per_ms, 1)}, kMax);
+  return std::min(Duration{memory.count * 1'000 / between(source, source).count}, kMax);
 }
 
 Kib Pool::memory_to_copy(const VmId& id) const {

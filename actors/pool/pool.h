@@ -204,14 +204,17 @@ struct Vm {
   std::optional<ports::VmRequirements> requirements;  ///< what its definition needs from a host
   HostId alternative;        ///< another host that can run it; if that host changes, check again
   std::int64_t unnamed = 0;  ///< number of samples in a row without this VM
-  Kib to_copy;               ///< Pool::memory_to_copy(), when its last migration began
+  // These two are about its last migration slot.
+  bool switches_at_once = false;  ///< a postcopy was cheaper than a copy first
+  bool shared_link = false;  ///< its migration was not alone, so it says nothing about the speed
   Place place;               ///< derived
   static void fields(auto& archive, auto& self) {
     archive("actor", self.actor)("name", self.name)("vcpus", self.vcpus);
     archive("max_memory_kib", self.max_memory)("unmovable", self.unmovable)("listed", self.listed);
     archive("attachments", self.attachments)("last_error", self.last_error);
     archive("manual_action", self.manual_action)("requirements", self.requirements);
-    archive("unnamed", self.unnamed)("to_copy_kib", self.to_copy)("alternative", self.alternative);
+    archive("unnamed", self.unnamed)("alternative", self.alternative);
+    archive("switches_at_once", self.switches_at_once)("shared_link", self.shared_link);
     archive("reclaimable_kib", self.reclaimable)("need_since", self.need_since);
     archive("need_at", self.need_at);
   }
@@ -237,18 +240,24 @@ struct DeferredMove {
   }
 };
 
-/// How fast the last migrations were. Before the first one, we assume 1 Gbit/s.
+/// The speed of the slower network card. None: an agent does not know that of its host.
+std::optional<std::int64_t> link_mbit(const Host& source, const Host& target);
+
+/// How fast the last migrations were that had a link for themselves.
 class MigrationSpeed {
  public:
-  void add(Kib copied, Duration took);
-  Duration time_for(Kib memory) const;
+  void add(Kib sent, Duration took);
+  /// What one migration sends in a second; above 0. Before the first one, the network cards tell.
+  Kib between(const Host& source, const Host& target) const;
+  /// For one pass from this host.
+  Duration time_for(Kib memory, const Host& source) const;
   static void fields(auto& archive, auto& self) {
-    archive("copied_kib", self.copied_)("took_ms", self.took_);
+    archive("sent_kib", self.sent_)("took_ms", self.took_);
   }
 
  private:
-  Kib copied_{110 << 10};
-  Duration took_{1'000};
+  Kib sent_;
+  Duration took_{};
 };
 
 /// True if a pattern matches the VM's name, its UUID, or a label in its definition.

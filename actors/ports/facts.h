@@ -43,11 +43,22 @@ struct Use {
   friend bool operator==(const Use&, const Use&) = default;
 };
 
+/// How a guest writes its memory, as its host's agent last measured it.
+struct GuestWrites {
+  Kib per_core_s{};   ///< what it changes in one second of CPU time; 0: not measured
+  Kib working_set{};  ///< what it has changed in half a minute; 0: not measured
+  friend bool operator==(const GuestWrites&, const GuestWrites&) = default;
+  static void fields(auto& archive, auto& self) {
+    archive("dirty_kib_per_core_s", self.per_core_s)("working_set_kib", self.working_set);
+  }
+};
+
 struct VmSample {
   VmId vm;
   Use use;
   std::int32_t vcpus = 1;
   GuestMemory guest{};
+  GuestWrites writes{};
 };
 
 /// One second of one host: an entry of its stream `stats:H`.
@@ -346,6 +357,19 @@ constexpr bool is_restored(const DomainStatus& status) {
 struct HostDomains {
   std::string machine;  ///< the UUID by which libvirt tells hosts apart; empty: it has none
   std::vector<DomainStatus> domains;
+};
+
+/// Statistics of a running precopy, from virDomainGetJobStats() on its source.
+struct MigrationProgress {
+  std::int64_t pass = 0;  ///< counts from 1; with auto-converge, new QEMUs count long passes twice
+  Kib sent{};             ///< in all passes together
+  Kib remaining{};        ///< of this pass
+  Kib dirty_s{};          ///< what the guest changed in each second of the pass before
+  std::int64_t throttle_pct = 0;  ///< the share of its CPU that auto-converge takes from the guest
+  static void fields(auto& archive, auto& self) {
+    archive("pass", self.pass)("sent_kib", self.sent)("remaining_kib", self.remaining);
+    archive("dirty_kib_s", self.dirty_s)("throttle_pct", self.throttle_pct);
+  }
 };
 
 /// Statistics of a completed migration, from the event on its source. -1: unknown.

@@ -26,11 +26,13 @@ enum class DomainAct {
   shut_down,       ///< asks the guest to shut down; refused if the VM migrates or has no definition
   switch_off,      ///< as shut_down, but without asking the guest
   discard,         ///< destroys any copy of a VM, even a complete one
-  undefine,  ///< removes a definition and its saved memory; refused if it runs or has snapshots
+  undefine,      ///< removes a definition and its saved memory; refused if it runs or has snapshots
+  set_downtime,  ///< sets the longest pause with which its running precopy may end; on the source
 };
 constexpr auto names(DomainAct) {
-  return std::array{"suspend"sv,        "start"sv,     "destroy"sv,    "abort"sv,   "switch_over"sv,
-                    "pause_postcopy"sv, "shut_down"sv, "switch_off"sv, "discard"sv, "undefine"sv};
+  return std::array{"suspend"sv,     "start"sv,          "destroy"sv,     "abort"sv,
+                    "switch_over"sv, "pause_postcopy"sv, "shut_down"sv,   "switch_off"sv,
+                    "discard"sv,     "undefine"sv,       "set_downtime"sv};
 }
 constexpr bool stops(DomainAct act) {
   return act == DomainAct::shut_down || act == DomainAct::switch_off;
@@ -42,6 +44,7 @@ struct ActCall {
   VmId vm;
   DomainAct act = DomainAct::suspend;
   std::optional<std::string> name{};  ///< if set: refused if the domain has another name by now
+  reactor::Duration downtime{};       ///< only for set_downtime
 };
 
 /// Whether a start from XML also defines the domain on the host.
@@ -83,6 +86,11 @@ class Hypervisor : public Migrator {
   /// Reads a domain's state. A missing domain is no error, but `absent`. Errors:
   /// unreachable.
   virtual void look_up(const HostId& host, const VmId& vm, Done<DomainStatus> done) = 0;
+
+  /// Reads how far the domain's outgoing migration is. Errors: refused (none runs, or QEMU has sent
+  /// nothing yet), unreachable.
+  virtual void read_progress(const HostId& source, const VmId& vm,
+                             Done<MigrationProgress> done) = 0;
 
   /// Reads the domain's definition and snapshots. Errors: busy (the VM runs there, and
   /// somebody migrates it), refused, unreachable.

@@ -12,30 +12,43 @@ namespace actors::ports {
 using namespace std::string_view_literals;
 
 enum class MigrationMode {
+  /// Copies first. The core switches to postcopy if the copy would not finish. As a setting, it
+  /// also lets the core choose `postcopy` for an overload.
+  automatic,
   /// Switches to postcopy at once. Until the switch it copies slowly, so that it never ends as a
   /// precopy. After a precopy, libvirt may let the VM run on both hosts (docs/libvirt.md).
   postcopy,
-  postcopy_after_precopy,  ///< switches to postcopy after one pass over the memory
-  precopy,                 ///< the VM moves when little memory is left to copy, perhaps never
-  precopy_then_postcopy    ///< as precopy, but switches to postcopy at its time limit
+  precopy  ///< the VM moves when little memory is left to copy
 };
 constexpr auto names(MigrationMode) {
-  return std::array{"postcopy"sv, "postcopy_after_precopy"sv, "precopy"sv,
-                    "precopy_then_postcopy"sv};
+  return std::array{"auto"sv, "postcopy"sv, "precopy"sv};
 }
 /// True if the VM's memory can be on two hosts during the migration.
 constexpr bool may_be_postcopy(MigrationMode mode) {
   return mode != MigrationMode::precopy;
 }
-/// True if migrate() switches to postcopy by itself.
-constexpr bool is_switched(MigrationMode mode) {
-  return mode == MigrationMode::postcopy || mode == MigrationMode::postcopy_after_precopy;
-}
+
+/// QEMU pauses the VM and ends a precopy when it can send the rest in this time.
+inline constexpr reactor::Duration kDefaultDowntime{300};
+/// Auto-converge takes this much more of the guest's CPU at each step, up to a limit.
+inline constexpr std::int64_t kThrottleStepPct = 20, kMaxThrottlePct = 99;
+
+struct MigrationMethod {
+  MigrationMode mode = MigrationMode::postcopy;
+  std::int64_t streams = 1;  ///< more: parallel connections (multifd)
+  /// Auto-converge: if passes leave over half of what they have sent, QEMU takes this share of the
+  /// guest's CPU, and then more. 0: it never does.
+  std::int64_t throttle_pct = 0;
+  friend bool operator==(const MigrationMethod&, const MigrationMethod&) = default;
+  static void fields(auto& archive, auto& self) {
+    archive("mode", self.mode)("streams", self.streams)("throttle_pct", self.throttle_pct);
+  }
+};
 
 struct MigrateCall {
   VmId vm;
   HostId source, target;
-  MigrationMode mode = MigrationMode::postcopy;
+  MigrationMethod method{};
   std::int64_t bandwidth_mib_s = 0;           ///< 0: no limit; not used in mode `postcopy`
   std::int64_t postcopy_bandwidth_mib_s = 0;  ///< 0: no limit
   std::string target_uri;         ///< libvirt of the target, as the source's libvirtd reaches it
@@ -56,7 +69,7 @@ class Migrator {
   // Errors of these two: refused (no such migration runs), unreachable, outcome_unknown.
   /// Stops a migration that has not switched to postcopy.
   virtual void abort(const HostId& source, const VmId& vm, Done<reactor::Unit> done) = 0;
-  /// Switches a running migration to postcopy, if migrate() does not do that.
+  /// Switches a running migration to postcopy. In mode `postcopy`, migrate() does that itself.
   virtual void switch_over(const HostId& source, const VmId& vm, Done<reactor::Unit> done) = 0;
 };
 

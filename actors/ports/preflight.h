@@ -216,13 +216,15 @@ struct HostFacts {
   std::optional<bool> can_suspend{};
   /// Whether the manager's configuration on the host permits postcopy. None: the agent finds none.
   std::optional<bool> manager_postcopy{};
+  /// The speed of the network card for migrations, in Mbit/s. None: Linux does not tell it.
+  std::optional<std::int64_t> link_mbit{};
   static void fields(auto& archive, auto& self) {
     archive("v", self.version)("userfaultfd", self.userfaultfd)("qemu_user", self.qemu_user);
     archive("first_port", self.first_port)("last_port", self.last_port);
     archive("address_here", self.address_here)("clock", self.clock)("duties", self.duties);
     archive("machine", self.machine)("can_suspend", self.can_suspend);
     archive("manager_postcopy", self.manager_postcopy)("services", self.services);
-    archive("objects", self.objects);
+    archive("objects", self.objects)("link_mbit", self.link_mbit);
   }
   friend bool operator==(const HostFacts&, const HostFacts&) = default;
 };

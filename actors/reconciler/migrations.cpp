@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "actors/inventory/both_ends.h"
+#include "actors/pool/migration_cost.h"
 #include "actors/pool/migration_facts.h"
 #include "reactor/invariant.h"
 
@@ -24,9 +25,13 @@ bool repair_resumes(const Pool& pool, const VmId& vm) {
   return pool.repair && pool.repair->does(RepairAction::resume, vm);
 }
 
-// An operator waits for a repair, so it has few attempts and short pauses.
+// Another manager raises the downtime itself. An operator waits for a repair, so it has few
+// attempts and short pauses.
 MigrationSettings settings_for(const Pool& pool, const VmId& vm) {
   MigrationSettings out = pool.settings.migration;
+  if (pool.settings.manager || follows_paper(pool.settings))
+    out.max_downtime = ports::kDefaultDowntime;
+  if (follows_paper(pool.settings)) out.max_useless_passes.reset();
   if (!only_watches(pool, vm)) return out;
   out.resume_tries = repair_resumes(pool, vm) ? 3 : 0;
   out.half_open_timeout = std::min(out.half_open_timeout, Duration{10'000});
@@ -36,7 +41,8 @@ MigrationSettings settings_for(const Pool& pool, const VmId& vm) {
 
 bool is_allowed(const Pool& pool, const VmId& vm, MigrationEffect what) {
   using enum MigrationEffect;
-  if (!only_watches(pool, vm) || what == poll_source || what == poll_target || what == search)
+  if (!only_watches(pool, vm) || what == poll_source || what == poll_target || what == search ||
+      what == read_progress)
     return true;
   return repair_resumes(pool, vm) &&
          (what == resume || what == pause_source || what == end_incoming);
@@ -69,9 +75,10 @@ std::optional<VmId> pushed_out(const Pool& pool, const ports::SavedMigration& ne
 
 // Marks other definitions as old. Then a search for a lost VM knows that an unmarked one is new.
 void Migrations::begin(const VmId& vm, const HostId& target, ports::MigrationMode mode) {
-  Vm& known = pool_.vms.at(vm);
-  known.to_copy = pool_.memory_to_copy(vm);
-  const MigrationPlan plan = follow(vm, {known.actor.host(), target}, mode);
+  const Host& to = pool_.hosts.at(target);
+  MigrationPlan plan =
+      follow(vm, {pool_.vms.at(vm).actor.host(), target}, method_for(pool_, vm, to, mode));
+  plan.takes = cost_of(transfer_of(pool_, vm, &to), mode).takes;
   pool_.inventory.outdate_definitions(vm);
   pool_.add(Migration{plan});
   vms_.tell(vm, MigrationBegan{});
@@ -86,7 +93,8 @@ void Migrations::adopt(const VmId& vm, Found found) {
   std::tie(known.name, known.vcpus, known.max_memory) =
       std::tie(saved.name, saved.vcpus, saved.max_memory);
   if (known.manual_action == ReasonCode::broken_by_owner) known.manual_action.reset();
-  const MigrationPlan plan = follow(vm, {saved.source, saved.target}, {});
+  MigrationPlan plan = follow(vm, {saved.source, saved.target}, saved.method);
+  plan.takes = pool_.speed.time_for(saved.max_memory, pool_.hosts.at(saved.source));
   pool_.add(Migration::adopted(plan, found, context_.now, ended));
   if (saved.ran_on) runs_elsewhere(vm, *saved.ran_on);
   const Load need = pool_.need_of(vm);
@@ -104,23 +112,26 @@ void Migrations::resume(const VmId& vm, const Ends& ends, ResumeAsked event) {
   if (!pool_.migration_of(vm)) {
     const Copy& copy = pool_.inventory.at(vm).on(ends.source);
     const std::int64_t vcpus = pool_.vms.contains(vm) ? pool_.vms.at(vm).vcpus : 1;
-    pool_.inventory.set_operation(
-        vm, Operation{.saved = {vm, copy.name, vcpus, copy.max_memory, ends.source, ends.target}});
+    ports::SavedMigration saved{vm, copy.name, vcpus, copy.max_memory, ends.source, ends.target};
+    saved.method.mode = ports::MigrationMode::postcopy;
+    pool_.inventory.set_operation(vm, Operation{.saved = saved});
     adopt(vm, Found::under_way);
   }
   const MigrationPlan& plan = pool_.migration_of(vm)->plan();
   if (plan.source == ends.source && plan.target == ends.target) tell(plan.id, event);
 }
 
-MigrationPlan Migrations::follow(const VmId& vm, const Ends& ends, ports::MigrationMode mode) {
+MigrationPlan Migrations::follow(const VmId& vm, const Ends& ends,
+                                 const ports::MigrationMethod& method) {
   INVARIANT(pool_.migration_of(vm) == nullptr);
   const Vm& known = pool_.vms.at(vm);
   MigrationPlan plan{
-      {"m" + std::to_string(++begun_)}, vm, ends.source, ends.target, mode, known.max_memory};
+      {"m" + std::to_string(++begun_)}, vm, ends.source, ends.target, method, known.max_memory};
   plan.source_boot = pool_.hosts.at(ends.source).actor.boot();
   plan.target_boot = pool_.hosts.at(ends.target).actor.boot();
   ports::SavedMigration saved{vm,          known.name, known.vcpus, known.max_memory,
                               ends.source, ends.target};
+  saved.method = method;
   if (!plan.target_boot.text.empty()) saved.target_boot = plan.target_boot.text;
   saved.source_domain_id = pool_.inventory.at(vm).on(ends.source).domain_id;
   pool_.inventory.set_operation(vm, Operation{Operation::Status::followed, saved, plan.id});
@@ -164,6 +175,11 @@ void Migrations::save(const VmId& vm, const std::optional<Operation>& operation)
   if (pool_.settings.dry_run) return;
   if (!operation) return context_.ask(effect::DropDefinition{vm});
   context_.ask(effect::UpdateMigration{{{}, operation->saved}});
+}
+
+void Migrations::cancel(const VmId& vm, std::string why) {
+  if (const Migration* migration = pool_.migration_of(vm))
+    tell(migration->plan().id, Cancel{std::move(why)});
 }
 
 void Migrations::tell(const HostId& host, const VmId& vm, const MigrationEvent& event) {
@@ -211,6 +227,10 @@ void Migrations::act(const Migration& migration, MigrationEffect what) {
     case resume: return context_.ask(effect::ResumePostcopy{plan.id, call_of(pool_, plan)});
     case poll_source: return context_.ask(effect::ReadStatus{plan.source, plan.vm});
     case poll_target: return context_.ask(effect::ReadStatus{plan.target, plan.vm});
+    case read_progress: return context_.ask(effect::ReadProgress{plan.source, plan.vm});
+    case set_downtime:
+      return context_.ask(effect::Act{
+          {plan.source, plan.vm, DomainAct::set_downtime, {}, migration.precopy()->downtime()}});
     case search: return context_.ask(effect::Search{plan.id, plan.vm, others(plan)});
     case end_incoming:
       return context_.ask(effect::SendCommand{
@@ -260,8 +280,10 @@ void Migrations::finish(const Migration& migration, Reason why) {
   if (arrived) {
     const LoadHistory* history = pool_.history.find(id);
     target.load.came(id, history ? history->outlook() : Outlook{});
-    if (vm.actor.state() == VmState::moving && vm.actor.motive() != Motive::found)
-      pool_.speed.add(vm.to_copy, context_.now - vm.actor.since());
+    const bool is_typical = vm.actor.state() == VmState::moving && !vm.shared_link &&
+                            vm.actor.motive() != Motive::found;
+    if (const auto& stats = migration.stats(); stats && is_typical)
+      pool_.speed.add({stats->bytes / 1'024}, context_.now - vm.actor.since());
     vms_.tell(id, CameTo{target.name(), target.terms.stay, migration.arrival()});
     vms_.tell(id, reactor::Tick{});  // lets the VM report that it is flapping
   } else if (failed || migration.taken_to()) {
@@ -315,6 +337,12 @@ void Migrations::tick() {
 
 void Migrations::take(const input::Counted& event) {
   tell(event.stats.source, event.stats.vm, Counted{event.stats});
+}
+
+void Migrations::take(const input::ProgressRead& event) {
+  if (const Migration* migration = pool_.migration_of(event.vm);
+      migration && migration->plan().source == event.host)
+    tell(migration->plan().id, Progressed{event.progress});
 }
 
 void Migrations::take(const input::Searched& event) {

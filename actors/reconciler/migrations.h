@@ -25,12 +25,13 @@ class Migrations {
   void resume(const VmId& vm, const Ends& ends, ResumeAsked event);
   /// Changes a migration that this controller does not follow, also in the store. None: drops it.
   void save(const VmId& vm, const std::optional<Operation>& operation);
-  /// The guest needs memory that it cannot get during its migration.
-  void runs_short(const HostId& source, const VmId& vm) { tell(source, vm, RunsShort{}); }
+  /// Stops the VM's migration, if it has one and that is still safe.
+  void cancel(const VmId& vm, std::string why);
   void disconnected(const Host& host);
   void tick();
 
   void take(const input::Counted& event);
+  void take(const input::ProgressRead& event);
   void take(const input::Searched& event);
   void take(const input::DefinitionDone& event);
   void take(const input::MigrateDone& event);
@@ -43,7 +44,7 @@ class Migrations {
   static void fields(auto& archive, auto& self) { archive("migrations_begun", self.begun_); }
 
  private:
-  MigrationPlan follow(const VmId& vm, const Ends& ends, ports::MigrationMode mode);
+  MigrationPlan follow(const VmId& vm, const Ends& ends, const ports::MigrationMethod& method);
   void runs_elsewhere(const VmId& vm, const HostId& host);
   void tell(const MigrationId& id, const MigrationEvent& event);
   /// Does nothing unless the host is an end of the VM's followed migration.

@@ -43,6 +43,18 @@ void Moves::take(const input::MoveAsked& event) {
   context_.report(event.vm, vm.host(), refused);
 }
 
+// Without the grace, the policy would soon plan the same move again.
+void Moves::take(const input::CancelAsked& event) {
+  if (!pool_.vms.contains(event.vm)) return;
+  const VmActor& vm = pool_.vms.at(event.vm).actor;
+  pool_.inhibitors.give_grace({event.vm}, "`nemuri migrate --cancel` has kept it here",
+                              context_.now, context_.now + pool_.settings.hold_manual);
+  if (vm.state() == VmState::moving)
+    migrations_.cancel(event.vm, "you typed nemuri migrate --cancel");
+  else
+    vms_.tell(event.vm, Refused{{move_cancelled}, true});
+}
+
 void Moves::set_terms() {
   for (Host* host : context_.queue.hosts()) {
     const StayTerms before = host->terms.stay;
@@ -281,14 +293,21 @@ bool Moves::waits_for_balloons(const VmId& id) const {
 }
 
 bool Moves::take_slot(const VmId& id, const VmActor& vm, bool first_in_line) {
-  const bool balloons = waits_for_balloons(id);
-  if (!balloons && (vm.slot() == Slot::held || !first_in_line)) return vm.slot() == Slot::held;
-  const bool waits = balloons || !has_free_slot(pool_, vm), waited = vm.slot() == Slot::awaited;
-  if (waits && waited) return false;
-  const Reason why =
-      balloons ? Reason{.code = awaits_balloons, .about = vm.target().text} : Reason{no_slot};
-  vms_.tell(id, Scheduled{waits ? std::optional{why} : std::nullopt});
-  if (waits || waited) vms_.tell_admission(vm.target(), Deferred{id, waits});
+  std::optional<Reason> why_not = vm.refusal();
+  if (!why_not && waits_for_balloons(id))
+    why_not = Reason{.code = awaits_balloons, .about = vm.target().text};
+  if (!why_not && (vm.slot() == Slot::held || !first_in_line)) return vm.slot() == Slot::held;
+  if (!why_not) {
+    const LinkTurn turn = link_turn(context_.now, pool_, id);
+    pool_.vms.at(id).switches_at_once = turn == LinkTurn::switches;
+    if (turn == LinkTurn::waits)
+      why_not = Reason{awaits_link};
+    else if (!has_free_slot(pool_, vm))
+      why_not = Reason{no_slot};
+  }
+  const bool waits = why_not.has_value(), waited = vm.slot() == Slot::awaited;
+  vms_.tell(id, Scheduled{std::move(why_not)});
+  if (waits != waited) vms_.tell_admission(vm.target(), Deferred{id, waits});
   return vm.slot() == Slot::held;
 }
 
@@ -298,7 +317,7 @@ void Moves::expire_queue() {
   if (pool_.slots(Slot::awaited) == 0) return;
   for (const VmId& id : std::vector(pool_.waiting().begin(), pool_.waiting().end())) {
     const VmActor& vm = pool_.vms.at(id).actor;
-    if (vm.slot() == Slot::awaited && context_.now - vm.since() >= kMaxWait)
+    if (vm.slot() == Slot::awaited && context_.now - vm.queued_at() >= kMaxWait)
       vms_.tell(id, MoveFailed{{slot_timed_out, {kMaxWait.count()}}});
   }
 }
@@ -319,6 +338,11 @@ void Moves::start(const VmId& id, ports::MigrationMode mode) {
   vms_.tell_admission(target, Starting{id});
   if (vm.state() != VmState::waiting) return;  // the ticket is gone
   budget_.begun(context_.now, pool_.settings.flapping);
+  Vm& known = pool_.vms.at(id);
+  known.shared_link = false;
+  for (const VmId& other : link_users(pool_, id))
+    known.shared_link = pool_.vms.at(other).shared_link = true;
+  if (known.switches_at_once && may_be_postcopy(mode)) mode = ports::MigrationMode::postcopy;
   migrations_.begin(id, target, mode);
 }
 

@@ -24,6 +24,7 @@ class Moves {
         policies_(std::move(policies)) {}
 
   void take(const input::MoveAsked& event);
+  void take(const input::CancelAsked& event);
   /// Selects the policy that the settings name. False: there is no such policy.
   bool use_policy();
   Policy& policy() { return *policy_; }

@@ -66,7 +66,7 @@ void Reservations::cancel_precopies(const Host& host) {
     const Vm& vm = pool_.vms.at(id);
     const bool must_leave = vm.last_error && !saves_power(vm.actor.motive());  // its guest may lie
     if (runs_short(pool_, id) && !must_leave && !is_short_of_memory(pool_, host))
-      migrations_.runs_short(host.name(), id);
+      migrations_.cancel(id, "its guest needs more memory at once");
   }
 }
 

@@ -23,7 +23,7 @@ std::optional<ports::MigrationMode> TargetChecks::check(const VmId& vm) {
     return std::nullopt;
   }
   record(check, std::nullopt);
-  if (!verdict->no_postcopy) return pool_.mode_of(vm);
+  if (!verdict->no_postcopy) return verdict->mode;
   context_.report(vm, check.source, {.code = by_precopy, .detail = verdict->no_postcopy->what});
   return ports::MigrationMode::precopy;
 }
@@ -55,7 +55,7 @@ std::optional<TargetChecks::Verdict> TargetChecks::advance(Check& check) {
   if (!move) return std::nullopt;
   move->source.probe = &*check.at_source;
   if (check.at_target) move->target.probe = &*check.at_target;
-  Verdict verdict{obstacle(*move), why_precopy(*move)};
+  Verdict verdict{obstacle(*move), why_precopy(*move), safe_mode(*move)};
   if (verdict.no || check.at_target) {
     check.restart_at = context_.now;
     return verdict;

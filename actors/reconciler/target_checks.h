@@ -50,6 +50,7 @@ class TargetChecks {
   /// The end of a check. If the target was not asked, the source has caused the `no`.
   struct Verdict {
     std::optional<preflight::Finding> no, no_postcopy;
+    ports::MigrationMode mode;  ///< counts without `no_postcopy`
   };
 
   Check& find_or_begin(const VmId& vm, const HostId& target);

@@ -13,7 +13,9 @@ void Vms::tell(const VmId& id, const VmEvent& event) {
   VmActor& vm = found->second.actor;
   if (vm.state() == VmState::gone) return;  // an admission may still answer it
   const HostId target = vm.target();
+  const bool is_ticket = std::holds_alternative<Granted>(event);
   changed(id, found->second, target, vm.on(context_.now, pool_.settings, event));
+  if (is_ticket && vm.is_drained()) measure(pool_.hosts.at(vm.host()), id, found->second);
 }
 
 // A VM that libvirt lists, but the samples lack, never moves. People have to know why.
@@ -24,12 +26,18 @@ void Vms::measure_vms(const Host& host) {
     vm.unnamed = host.load.names(id) ? 0 : vm.unnamed + 1;
     if (vm.unnamed == kMaxUnnamed)
       context_.report(id, host.name(), {ReasonCode::not_in_samples, {}, host.name().text});
-    const HostId target = vm.actor.target();
-    const Measure load{host.load.average(id, pool_.settings), vm.vcpus,
-                       keeps_in_place(pool_, id, Motive::idle) != nullptr};
-    if (const auto change = vm.actor.on(context_.now, pool_.settings, load))
-      changed(id, vm, target, change);
+    measure(host, id, vm);
   }
+}
+
+void Vms::measure(const Host& host, const VmId& id, Vm& vm) {
+  const HostId target = vm.actor.target();
+  const LoadHistory* history = vm.actor.is_drained() ? pool_.history.find(id) : nullptr;
+  const Measure load{host.load.average(id, pool_.settings), vm.vcpus,
+                     keeps_in_place(pool_, id, Motive::idle) != nullptr,
+                     history ? history->lowest(kSteadyAfter) : Mcores{}};
+  if (const auto change = vm.actor.on(context_.now, pool_.settings, load))
+    changed(id, vm, target, change);
 }
 
 // `target`: the VM's target before the event. A host's load is measured again after a VM has left.

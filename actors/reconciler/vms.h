@@ -21,6 +21,7 @@ class Vms {
   void measure_vms(const Host& host);
 
  private:
+  void measure(const Host& host, const VmId& id, Vm& vm);
   void changed(const VmId& id, const Vm& known, const HostId& target,
                const std::optional<VmChanged>& change);
   void renew_grace(const VmId& id, const VmActor& vm);

@@ -4,6 +4,7 @@
 
 #include "actors/base/json.h"
 #include "actors/pool/memory.h"
+#include "actors/views/status.h"
 
 namespace actors {
 
@@ -75,6 +76,9 @@ Json live_view(Instant now, const Reconciler& reconciler, const EnergyAccounts& 
     out["why"] = to_text(*reconciler.why_held());
   for (const Host* host : pool.in_order())
     out["hosts"].push_back(host_view(now, pool, accounts, *host));
+  for (const auto& [id, migration] : pool.migrations)
+    if (const auto copy = precopy_status(migration))
+      out["copies"][migration.plan().vm.text()] = to_text(*copy);
   return out;
 }
 

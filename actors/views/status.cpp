@@ -163,9 +163,8 @@ api::MigrationStatus migration_status(Instant now, const Pool& pool, const Migra
   const MigrationPlan& plan = migration.plan();
   api::MigrationStatus out{plan.id.text, pool.name_of_vm(plan.vm), plan.source, plan.target,
                            to_text(for_vm(pool, migration, migration.reason()))};
-  const auto vm = pool.vms.find(plan.vm);
-  if (vm == pool.vms.end() || vm->second.actor.motive() != Motive::found)
-    out.mode = name_of(plan.mode);
+  out.mode = name_of(plan.method.mode);
+  out.precopy = precopy_status(migration);
   out.phase = name_of(migration.phase());
   out.age = now - migration.began_at();
   return out;
@@ -238,6 +237,24 @@ void add_new_vms(Instant now, const Pool& pool, std::vector<api::InactiveVmStatu
 }
 
 }  // namespace
+
+std::optional<api::PrecopyStatus> precopy_status(const Migration& migration) {
+  const Convergence* copy = migration.precopy();
+  if (!copy || !copy->progress()) return std::nullopt;
+  const ports::MigrationProgress& progress = *copy->progress();
+  return api::PrecopyStatus{bounded(progress.pass), bounded(progress.remaining), copy->time_left(),
+                            bounded(progress.throttle_pct)};
+}
+
+std::string to_text(const api::PrecopyStatus& copy) {
+  std::string out =
+      "pass " + std::to_string(copy.pass) + ", " + std::to_string(copy.remaining.count / 1'024) +
+      " MiB left, " +
+      (copy.ends_in ? "ends in about " + age_text(*copy.ends_in) : "no end in sight yet");
+  if (copy.throttle_pct > 0)
+    out += ", the guest is slowed by " + std::to_string(copy.throttle_pct) + " %";
+  return out;
+}
 
 Wait wait_of(Instant now, const Reason& reason) {
   return {to_text(reason), reason.code, time_left(now, reason.clears_at)};

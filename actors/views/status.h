@@ -18,6 +18,9 @@ api::Meters meters_of(reactor::Instant now, const EnergyAccounts& accounts);
 api::VmStatus vm_status(reactor::Instant now, const Reconciler& reconciler, const VmId& id);
 /// Includes the migrations that nemuri does not follow.
 std::vector<api::MigrationStatus> migrations_of(reactor::Instant now, const Pool& pool);
+/// None: no copy runs, or QEMU has not reported on it yet.
+std::optional<api::PrecopyStatus> precopy_status(const Migration& migration);
+std::string to_text(const api::PrecopyStatus& copy);
 /// Why nemuri starts nothing new. None: the pool's state is `leading`.
 std::optional<api::Wait> pool_waits(reactor::Instant now, const Reconciler& reconciler);
 api::Wait wait_of(reactor::Instant now, const Reason& reason);

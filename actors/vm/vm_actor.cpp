@@ -61,6 +61,8 @@ std::optional<VmChanged> VmActor::on(Instant now, const Settings& settings, cons
   if (!has_target(state_)) target_ = {};
   if (state_ != pending) refused_.reset();
   if (!listens()) average_.reset();
+  refusal_.reset();
+  steady_ = false;
   return change;
 }
 
@@ -163,9 +165,8 @@ VmActor::Step VmActor::found_moving(const FoundMoving& event) {
   return {moving, event.why};
 }
 
-std::optional<std::int64_t> VmActor::threshold() const {
-  if (!terms_.leave_below_pct) return std::nullopt;
-  return vcpus_ * kMcoresPerPct * *terms_.leave_below_pct;
+Mcores VmActor::threshold(const Context& context) const {
+  return {vcpus_ * kMcoresPerPct * context.settings.return_threshold_pct};
 }
 
 VmActor::Next VmActor::on_running(Context& context) {
@@ -175,13 +176,15 @@ VmActor::Next VmActor::on_running(Context& context) {
     motive_ = place->motive;
     return Step{pending, place->why};
   }
-  const auto limit = threshold();
-  if (!context.get<Measure>() || !average_ || !limit || average_->count >= *limit) return {};
+  const Mcores limit = threshold(context);
+  if (!context.get<Measure>() || terms_.returns != ReturnRule::asks || !average_ ||
+      average_ >= limit)
+    return {};
   if (context.now < std::max(retry_at_, free_at()) || context.get<Measure>()->inhibited) return {};
   motive_ = Motive::idle;
   return Step{pending,
               {.code = below_return_threshold,
-               .values = {average_->count, context.settings.window.count(), *limit}}};
+               .values = {average_->count, context.settings.window.count(), limit.count}}};
 }
 
 VmActor::Next VmActor::on_pending(Context& context) {
@@ -196,14 +199,47 @@ VmActor::Next VmActor::on_pending(Context& context) {
 
 // A VM asks to leave because it needs little. When it needs more again, it stays.
 VmActor::Next VmActor::busy_again(const Context& context) const {
-  const auto limit = threshold();
-  const bool busy = motive_ == Motive::idle && limit && average_ && average_->count >= *limit;
-  if (!context.get<Measure>() || !busy) return {};
-  return Step{running, {.code = above_return_threshold, .values = {average_->count, *limit}}};
+  const Mcores limit = threshold(context);
+  const bool asked = motive_ == Motive::idle && terms_.returns == ReturnRule::asks;
+  if (!context.get<Measure>() || !asked || average_ < limit) return {};
+  return Step{running, {.code = above_return_threshold, .values = {average_->count, limit.count}}};
+}
+
+// A burst will pass, and a busy VM suffers most from a migration. If a burst turns out to be
+// steady, the policy must plan again, because the ticket may be for a lower load. The history
+// rounds loads, so it gets an eighth more.
+VmActor::Next VmActor::judge_drain(const Context& context, const Measure& load) {
+  const Mcores limit = threshold(context), average = load.average.value_or(Mcores{});
+  const bool refused = refusal_.has_value();
+  refusal_.reset();
+  if (average < limit) {
+    if (!refused) return {};
+    return Step{
+        waiting,
+        {below_return_threshold, {average.count, context.settings.window.count(), limit.count}}};
+  }
+  const std::vector figures{average.count, limit.count, kSteadyAfter.count()};
+  if (load.lowest * 9 / 8 >= limit) {
+    if (std::exchange(steady_, true) && !refused) return {};
+    return Step{refused ? running : waiting, {load_is_steady, figures}};
+  }
+  refusal_ = Reason{refuses_in_burst, figures};
+  return refused ? Next{} : Step{waiting, *refusal_};
+}
+
+// The VM has reported its own refusal already.
+VmActor::Next VmActor::scheduled(const Context& context, const Scheduled& event) {
+  const std::optional<Reason>& why_not = refusal_ ? refusal_ : event.why_not;
+  const bool waited = std::exchange(slot_, why_not ? Slot::awaited : Slot::held) == Slot::awaited;
+  if (!why_not) return {};
+  if (why_not->code == awaits_link) queued_at_ = context.now;
+  const bool is_known = std::exchange(awaits_, why_not->code) == why_not->code && waited;
+  return is_known || refusal_ ? Next{} : Step{waiting, *why_not};
 }
 
 VmActor::Step VmActor::granted(const Granted& event) {
   slot_ = Slot::none;
+  refusal_.reset();
   target_ = event.target;
   motive_ = event.motive;
   return {waiting, event.why};
@@ -225,19 +261,22 @@ std::optional<Instant> VmActor::asks_at() const {
 }
 
 bool VmActor::listens() const {
-  const bool may_leave = terms_.leave_below_pct.has_value();
+  const bool may_leave = terms_.returns == ReturnRule::asks;
   const bool asked = motive_ == Motive::idle && (state_ == pending || state_ == waiting);
   const bool leaves_by_itself = unmovable_ && at_rest() && state_ != unmanaged;
-  return state_ == unknown || leaves_by_itself || (may_leave && (state_ == running || asked));
+  return state_ == unknown || leaves_by_itself || is_drained() ||
+         (may_leave && (state_ == running || asked));
+}
+
+bool VmActor::is_drained() const {
+  return state_ == waiting && motive_ == Motive::drain && terms_.returns == ReturnRule::refuses;
 }
 
 VmActor::Next VmActor::on_waiting(Context& context) {
   if (Next next = busy_again(context)) return next;
-  if (const auto* slot = context.get<Scheduled>()) {
-    slot_ = slot->why_not ? Slot::awaited : Slot::held;
-    if (slot->why_not) awaits_ = slot->why_not->code;
-    return slot->why_not ? Next{Step{waiting, *slot->why_not}} : Next{};
-  }
+  if (const auto* load = context.get<Measure>(); load && is_drained())
+    return judge_drain(context, *load);
+  if (const auto* slot = context.get<Scheduled>()) return scheduled(context, *slot);
   if (context.get<MigrationBegan>()) return Step{moving, {.code = migration_started}};
   if (const auto* no = context.get<Refused>()) return refused(context, *no);
   if (const auto* ticket = context.get<Granted>()) return granted(*ticket);
@@ -329,6 +368,7 @@ Reason VmActor::cools() const {
 
 std::optional<Reason> VmActor::waits(Instant now) const {
   if (unmovable_) return unmovable_;
+  if (refusal_) return refusal_;
   if (slot_ == Slot::awaited) return Reason{.code = awaits_, .about = target_.text};
   if (now < stop_until_) return Reason{.code = stop_asked, .clears_at = stop_until_};
   if (now < cool_until_) return cools();

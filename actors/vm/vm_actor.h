@@ -1,7 +1,8 @@
 // One VM: it runs on a host, or is on its way to another one.
 //
 // The actor keeps the VM in place during the hold after each migration. It asks to leave when the
-// VM's load falls below the host's threshold. The VM moves only with a ticket of its target's
+// VM's load falls below the return threshold, or refuses a drain while the load is above it. The VM
+// moves only with a ticket of its target's
 // admission (paper §III-C). on() takes an event and returns a change. Source: design.md §6.
 #pragma once
 
@@ -13,13 +14,24 @@
 
 namespace actors {
 
+/// What a VM does about its return threshold.
+enum class ReturnRule {
+  none,
+  asks,    ///< below it, the VM asks to leave its host
+  refuses  ///< above it, the VM refuses a drain, until its load counts as steady
+};
+constexpr auto names(ReturnRule) {
+  return std::array{"none"sv, "asks"sv, "refuses"sv};
+}
+/// A load that has been above the return threshold for this long is no burst.
+inline constexpr Duration kSteadyAfter{300'000};
+
 /// The policy's rules for when a VM may leave a host.
 struct StayTerms {
   Duration hold{};  ///< the policy does not move a VM for this long after it came
-  /// A VM asks to leave when its load is below this share of its vCPUs. None: it never asks.
-  std::optional<std::int64_t> leave_below_pct{};
+  ReturnRule returns = ReturnRule::none;
   static void fields(auto& archive, auto& self) {
-    archive("hold_ms", self.hold)("leave_below_pct", self.leave_below_pct);
+    archive("hold_ms", self.hold)("returns", self.returns);
   }
   friend bool operator==(const StayTerms&, const StayTerms&) = default;
 };
@@ -38,6 +50,7 @@ struct Measure {                  ///< the VM's load; sent after new samples if 
   std::optional<Mcores> average;  ///< none: too few samples
   std::int64_t vcpus = 1;
   bool inhibited = false;  ///< it must not ask to leave
+  Mcores lowest{};         ///< only if is_drained(): its lowest load in the last kSteadyAfter
 };
 struct Queued {  ///< the VM waits in the queue of this host
   HostId target;
@@ -127,12 +140,18 @@ class VmActor {
   /// True if the actor needs its average load. Otherwise it keeps no average.
   bool listens() const;
   std::optional<Mcores> average() const { return average_; }
+  /// True if the VM is to leave for a drain, and may refuse that. It then needs a Measure at once.
+  bool is_drained() const;
+  /// Since when the VM waits for its slot, without the time in which migrations before it went on.
+  reactor::Instant queued_at() const { return std::max(since_, queued_at_); }
   /// Why the policy may not move the VM now; none: it may. `nemuri migrate` does not check this.
   std::optional<Reason> fixed(reactor::Instant now) const;
   /// When its holds, its cool-down and its time to shut down are all over.
   reactor::Instant free_at() const { return std::max({hold_until_, cool_until_, stop_until_}); }
   /// What the VM waits for, and until when.
   std::optional<Reason> waits(reactor::Instant now) const;
+  /// Set while the VM refuses its drain. It keeps its ticket meanwhile, but takes no slot.
+  const std::optional<Reason>& refusal() const { return refusal_; }
   /// True if a migration to this host failed or never began, and the VM has not migrated since.
   bool failed_to_reach(const HostId& host) const { return std::ranges::count(failed_, host) > 0; }
   /// True if the VM moves back and forth too often.
@@ -146,6 +165,7 @@ class VmActor {
     archive("stop_until", self.stop_until_)("listed", self.listed_)("refused", self.refused_);
     archive("failed", self.failed_)("slot", self.slot_);
     archive("hold_cause", self.hold_cause_)("awaits", self.awaits_);
+    archive("queued_at", self.queued_at_)("refusal", self.refusal_)("steady", self.steady_);
     Flapping::fields(archive, self.flapping_);
   }
 
@@ -169,6 +189,8 @@ class VmActor {
   Next placed(const Context& context, const Placed& event);
   Next refused(const Context& context, const Refused& event);
   Next busy_again(const Context& context) const;
+  Next judge_drain(const Context& context, const Measure& load);
+  Next scheduled(const Context& context, const Scheduled& event);
   Step granted(const Granted& event);
   Step told_to_stop(const Context& context);
   Step found_moving(const FoundMoving& event);
@@ -181,7 +203,7 @@ class VmActor {
   void avoid_target();
   void hold(const Context& context, ReasonCode cause = ReasonCode::held);
   void extend_hold(reactor::Instant until, ReasonCode cause);
-  std::optional<std::int64_t> threshold() const;
+  Mcores threshold(const Context& context) const;
   VmState home() const { return listed_ ? VmState::running : VmState::unknown; }
   bool at_rest() const;
 
@@ -196,6 +218,9 @@ class VmActor {
   reactor::Instant hold_until_{};  ///< end of the hold after a move, or after being unmanaged
   ReasonCode hold_cause_ = ReasonCode::held;
   ReasonCode awaits_ = ReasonCode::no_slot;  ///< why it has no slot yet
+  reactor::Instant queued_at_{};
+  std::optional<Reason> refusal_;
+  bool steady_ = false;            ///< it has agreed to its present drain, although it is busy
   reactor::Instant cool_until_{};  ///< no migration before this, after a failure or while it flaps
   reactor::Instant stop_until_{};  ///< until then, its guest has time to shut down
   reactor::Instant retry_at_{};    ///< when the VM asks for a ticket again

@@ -16,7 +16,7 @@ namespace drivers::config {
 
 struct Fault {
   int line = 1, column = 1;  ///< from 1, as in editors; 0: not in the file
-  std::string key;           ///< "paper2011.return_threshold"; empty: the file as a whole
+  std::string key;           ///< "paper2011.min_relief"; empty: the file as a whole
   std::string message;       ///< what is wrong, and what to write
 };
 using Faults = std::vector<Fault>;  ///< sorted by line and column
@@ -43,7 +43,7 @@ std::variant<Loaded, Faults> load(const std::string& path, const std::string& le
 /// to find a controller's socket, or to send an alert. None: the file cannot be read.
 std::optional<Loaded> load_leniently(const std::string& path);
 
-/// "conf.yaml:12:5: paper2011.return_threshold: ..."
+/// "conf.yaml:12:5: paper2011.min_relief: ..."
 std::string to_text(const Fault& fault, std::string_view file);
 /// Formats all faults.
 std::string to_text(const Faults& faults, std::string_view file, std::string_view between = "\n");

@@ -16,8 +16,8 @@ struct Rule {
 };
 
 std::vector<Rule> of_loads(const actors::Settings& s) {
-  return {{{"paper2011.return_threshold", "paper2011.overload_threshold"},
-           s.return_threshold_pct >= s.overload_threshold_pct,
+  return {{{"return_threshold", "paper2011.overload_threshold"},
+           s.policy == "paper2011" && s.return_threshold_pct >= s.overload_threshold_pct,
            "must be below paper2011.overload_threshold, or VMs would move back and forth"},
           {{"admission.max_cpu", "paper2011.overload_threshold"},
            s.policy == "paper2011" && s.admission_max_cpu_pct > s.overload_threshold_pct,

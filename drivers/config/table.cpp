@@ -79,11 +79,18 @@ Table basics(actors::Settings& s, DriverSettings& d) {
 
 Table policies(actors::Settings& s) {
   return {
+      {"return_threshold", share(s.return_threshold_pct, 1, 99),
+       "A VM that uses this share of its vCPUs refuses to be consolidated, until it has done so "
+       "for "
+       "five minutes. With `paper2011`, it returns to a warehouse node only when it uses less."},
       {"pack.performance", count(s.pack_performance, 2, 1'000),
        "CPU time that a VM does not get costs this many times the energy that it would have "
-       "used. Higher: more hosts stay awake, and overloads are rarer ([planner.md](planner.md))."},
+       "used. Higher: more hosts stay awake, and overloads are rarer. From about 100, one empty "
+       "host stays awake if hosts boot for minutes "
+       "([planner.md](planner.md))."},
       {"pack.overload_now", share(s.pack_overload_now_pct, 10, 100),
-       "A host is overloaded if it uses this share of its CPU now, and `overload_average` over "
+       "A host is overloaded if it uses this share of its CPU now, and its vCPUs wait for CPU or "
+       "it has used `overload_average` over "
        "`window`. VMs then leave, as long as that pays."},
       {"pack.overload_average", share(s.pack_overload_average_pct, 10, 100),
        "See `overload_now`. Lower: shorter peaks cause migrations."},
@@ -93,8 +100,6 @@ Table policies(actors::Settings& s) {
       {"paper2011.overload_threshold", share(s.overload_threshold_pct, 10, 100),
        "A warehouse node with this load is overloaded, and its busiest VM leaves. Must not be "
        "below `admission.max_cpu`."},
-      {"paper2011.return_threshold", share(s.return_threshold_pct, 1, 99),
-       "A VM returns to a warehouse node when it uses less than this share of its vCPUs."},
       {"paper2011.min_relief", share(s.min_relief_pct, 0, 100),
        "If the busiest VM cannot move, another one leaves, but only if it uses this share of "
        "the host's CPU."},
@@ -107,8 +112,9 @@ Table policies(actors::Settings& s) {
 
 Table admission(actors::Settings& s) {
   return {
-      {"admission.tickets", count(s.tickets, 1, 64),
-       "How many VMs may move to one host at the same time. Each needs an admission ticket."},
+      {"admission.tickets", NumberOrAuto{&s.tickets, 1, 64},
+       "How many VMs may be on their way to one host. Each needs an admission ticket. Their copies "
+       "still take turns. `auto`: 8, and 1 with `paper2011`."},
       {"admission.max_cpu", share(s.admission_max_cpu_pct, 1, 100),
        "A host accepts a VM only if its load then stays within this share."},
       {"admission.memory_reserve", Number{&s.memory_reserve, Measure::kibibytes, 0, kGibi},
@@ -130,30 +136,29 @@ Table admission(actors::Settings& s) {
 Table migration(actors::MigrationSettings& m, actors::FlappingSettings& f) {
   return {
       {"migration.mode", choice_of(m.mode),
-       "`postcopy`: the VM continues on the target at once, and its memory follows. This is "
-       "fast even for busy VMs, but the VM may be lost if a host or the network fails. nemuri "
-       "uses precopy between hosts that are [unsafe for postcopy](doctor.md). `precopy`: the "
-       "memory moves first. After a failure the VM stays on its source; in rare cases it runs "
-       "twice. Busy VMs may not finish. Never use precopy for guests without KVM. "
-       "`postcopy_after_precopy`: copies the memory once, then switches. "
-       "`precopy_then_postcopy`: switches if the precopy takes too long."},
+       "`auto`: the memory moves first, and nemuri switches to postcopy only for an overload, or "
+       "if "
+       "the copy would not end ([migration.md](migration.md)). `precopy`: it never switches, but "
+       "slows a busy guest down. `postcopy`: each VM continues on the target at once, and its "
+       "memory "
+       "follows. With `paper2011`, `auto` means `postcopy`."},
       {"migration.max_parallel", NumberOrAuto{&m.max_parallel, 1, 10'000},
        "How many migrations run at the same time in the pool. Further migrations wait in a "
        "queue. Resumes of broken migrations do not count. `auto`: half the number of hosts, "
-       "but at least 8."},
+       "but at least 16."},
       {"migration.max_per_hour", count(f.max_per_hour, 0, 1'000'000),
        "Limit of migrations in one hour, for the whole pool. 0: no limit."},
       {"migration.bandwidth", rate(m.bandwidth_mib_s),
        "Highest rate of one migration before the switch. `mode: postcopy` does not use it."},
       {"migration.postcopy_bandwidth", rate(m.postcopy_bandwidth_mib_s),
        "Highest rate after the switch. The VM is slow until all its memory has arrived."},
-      {"migration.precopy_timeout_per_gib", time(m.precopy_timeout_per_gib, kSecond, kDay),
-       "After this time for each GiB of the VM, nemuri aborts a precopy. With "
-       "`precopy_then_postcopy` it switches. With `postcopy_after_precopy` it only reports the "
-       "delay."},
+      {"migration.max_downtime", time(m.max_downtime, 300, kMinute),
+       "The copy of a busy guest may end with a pause of this length. Other guests pause for up to "
+       "300ms."},
       {"migration.status_timeout", time(m.status_timeout, kSecond, kHour),
        "A VM is `stranded` if the progress of its migration is unknown for this time. The tail "
-       "also reports a `postcopy` that has not switched by then."},
+       "also reports a `postcopy` that has not switched by then. A copy that sends nothing for so "
+       "long is given up."},
       {"migration.resume_tries", count(m.resume_tries, 0, 1'000),
        "How often nemuri tries to resume a broken postcopy before it asks for your help."},
       {"migration.resume_wait", time(m.resume_wait, 100, kHour),

@@ -171,6 +171,16 @@ Result<DomainStatus> look_up(const Conn& conn, const VmId& vm) {
   return none;
 }
 
+Result<actors::ports::MigrationProgress> read_progress(const Conn& conn, const VmId& vm) {
+  const std::string tried = on("reading the progress of", vm);
+  const Domain domain{conn, vm};
+  if (domain.get() != nullptr) {
+    const JobStats stats{domain.get()};
+    if (const auto progress = to_progress(stats.list, stats.count)) return *progress;
+  }
+  return alive(conn) ? Error{Errc::refused, tried + ": QEMU sends no memory"} : unreachable(tried);
+}
+
 // Do not use the migratable XML: its CPU model may have features that the running guest lacks.
 std::optional<xml::DomainFacts> read_facts(const Conn& conn, const VmId& vm,
                                            const std::string& host_cpu) {
@@ -219,6 +229,7 @@ std::string_view doing(DomainAct act) {
     case DomainAct::undefine: return "removing the definition of";
     case DomainAct::abort: return "aborting the migration of";
     case DomainAct::switch_over: return "switching to postcopy";
+    case DomainAct::set_downtime: return "setting the downtime of";
     case DomainAct::shut_down:
     case DomainAct::switch_off: return "stopping";
     case DomainAct::pause_postcopy: break;
@@ -279,14 +290,16 @@ std::string why_not(virDomainPtr domain, const ActCall& wanted) {
   const DomainAct act = wanted.act;
   const std::string name = actors::clean_name(virDomainGetName(domain));
   if (wanted.name && name != *wanted.name) return "the VM's name is now " + actors::as_name(name);
-  const bool steers =
-      act == DomainAct::abort || act == DomainAct::pause_postcopy || act == DomainAct::suspend;
+  const bool steers = act == DomainAct::abort || act == DomainAct::pause_postcopy ||
+                      act == DomainAct::suspend || act == DomainAct::set_downtime;
   if (std::string why =
           steers ? "" : why_not_ours(take_text(virDomainGetXMLDesc(domain, 0)).value_or(""));
       !why.empty())
     return why;
   if (act == DomainAct::abort && reported_job(domain) == Job::other)
     return "its job is no migration";  // libvirt would abort any job, for example a save
+  if (act == DomainAct::set_downtime && reported_job(domain) != Job::migration)
+    return "it does not migrate";  // QEMU would keep the value for the next migration
   if (act == DomainAct::pause_postcopy && job_is_about_to_end(domain))
     return "the migration is about to end, and could not be resumed";
   if (act == DomainAct::start && virDomainHasManagedSaveImage(domain, 0) != 0)
@@ -312,8 +325,8 @@ std::string why_not(virDomainPtr domain, const ActCall& wanted) {
 }
 
 /// `paused`: somebody has paused the VM during its migration.
-int call(virDomainPtr domain, DomainAct act, bool paused) {
-  switch (act) {
+int call(virDomainPtr domain, const ActCall& wanted, bool paused) {
+  switch (wanted.act) {
     case DomainAct::suspend: return virDomainSuspend(domain);
     case DomainAct::start: return boot(domain);
     case DomainAct::shut_down: return virDomainShutdown(domain);
@@ -324,6 +337,9 @@ int call(virDomainPtr domain, DomainAct act, bool paused) {
     case DomainAct::abort: return abort_job(domain, paused);
     case DomainAct::pause_postcopy:
       return virDomainAbortJobFlags(domain, VIR_DOMAIN_ABORT_JOB_POSTCOPY);
+    case DomainAct::set_downtime:
+      return virDomainMigrateSetMaxDowntime(
+          domain, static_cast<unsigned long long>(wanted.downtime.count()), 0);
     case DomainAct::switch_over: break;  // see start_postcopy()
   }
   return -1;
@@ -348,7 +364,7 @@ Result<Unit> change_state(const Conn& conn, const ActCall& wanted, const OwnJob*
     return Error{Errc::refused, tried + " on this host: not done, because " + why};
   const auto paused = act == DomainAct::abort ? paused_by_somebody(conn, vm) : false;
   if (act == DomainAct::abort && job && !job->may_run) return not_ours(tried);
-  if (domain.get() != nullptr && call(domain.get(), act, paused.ok() && paused.value()) == 0)
+  if (domain.get() != nullptr && call(domain.get(), wanted, paused.ok() && paused.value()) == 0)
     return Unit{};
   const Fault fault = last_fault();
   if (stops(act) && domain.get() != nullptr && virDomainIsActive(domain.get()) == 0) return Unit{};
@@ -409,9 +425,13 @@ Result<Unit> define(const Conn& conn, const std::string& xml) {
                 "check its definition");
 }
 
-// When QEMU stops the VM at the end of a precopy, its status is "finish-migrate", not "paused".
+// When QEMU stops the VM at the end of a precopy, its status is "finish-migrate", not "paused". The
+// question taints the domain, which would forbid its next postcopy. So a running VM is not asked.
 Result<bool> paused_by_somebody(const Conn& conn, const VmId& vm) {
   const Domain domain{conn, vm};
+  if (const auto state = domain.get() != nullptr ? state_of(domain.get()) : std::nullopt;
+      state && executes(*state))
+    return false;
   char* answer = nullptr;
   const char* question = R"({"execute":"query-status"})";
   if (domain.get() == nullptr ||

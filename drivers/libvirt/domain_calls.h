@@ -31,6 +31,10 @@ reactor::Result<actors::ports::HostDomains> list(const Conn& conn);
 /// Reads the state of one domain (see ports::Hypervisor). Errors: unreachable.
 reactor::Result<actors::ports::DomainStatus> look_up(const Conn& conn, const actors::VmId& vm);
 
+/// See ports::Hypervisor. Errors: refused, unreachable.
+reactor::Result<actors::ports::MigrationProgress> read_progress(const Conn& conn,
+                                                                const actors::VmId& vm);
+
 /// Reads the domain's current XML with xml::read_domain(). None: it is gone, or cannot be read.
 std::optional<xml::DomainFacts> read_facts(const Conn& conn, const actors::VmId& vm,
                                            const std::string& host_cpu);

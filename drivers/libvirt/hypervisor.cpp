@@ -23,6 +23,7 @@ using actors::ports::InspectCall;
 using actors::ports::Inspection;
 using actors::ports::MigrateCall;
 using actors::ports::MigrationMode;
+using actors::ports::MigrationProgress;
 using actors::ports::MigrationStats;
 using actors::ports::ShutoffReason;
 using actors::ports::VmSnapshots;
@@ -162,6 +163,11 @@ void Hypervisor::await_removal(const HostId& host, const VmId& vm, Duration paus
   });
 }
 
+void Hypervisor::read_progress(const HostId& source, const VmId& vm, Done<MigrationProgress> done) {
+  call<MigrationProgress>(source, "reading the progress of VM " + vm.text(), Errc::unreachable,
+                          about(libvirt::read_progress, vm), std::move(done));
+}
+
 void Hypervisor::describe(const HostId& host, const VmId& vm, Done<Description> done) {
   call<Description>(host, "reading the definition of VM " + vm.text(), Errc::unreachable,
                     about(libvirt::describe, vm), std::move(done));
@@ -192,7 +198,7 @@ void Hypervisor::inspect(const InspectCall& call, Done<Inspection> done) {
 // start_postcopy() does not switch a paused VM. So after a failed switch, ask whether somebody
 // paused the VM, perhaps while no controller ran.
 void Hypervisor::act(const actors::ports::ActCall& wanted, Done<Unit> done) {
-  const auto& [host, vm, act, name] = wanted;
+  const auto& [host, vm, act, name, downtime] = wanted;
   if (act == DomainAct::start)
     return call_start(
         host, [wanted](const Conn& conn) { return libvirt::act(conn, wanted, nullptr); },
@@ -229,7 +235,7 @@ void Hypervisor::start(const HostId& host, const std::string& xml,
 
 void Hypervisor::migrate(const MigrateCall& call, Done<Unit> done) {
   const auto id = begin(call, MigrateKind::whole, std::move(done));
-  if (id && call.mode == MigrationMode::postcopy)
+  if (id && call.method.mode == MigrationMode::postcopy)
     scope_.after(kSwitchRetry, [this, id = *id] { try_switch(id); });
 }
 
@@ -319,7 +325,7 @@ void Hypervisor::announced(const HostId& host, const Announcement& announcement)
 bool Hypervisor::copied_first(const HostId& source, const VmId& vm) const {
   return std::ranges::any_of(migrations_, [&](const auto& entry) {
     const MigrateCall& call = entry.second.call;
-    return call.source == source && call.vm == vm && call.mode != MigrationMode::postcopy;
+    return call.source == source && call.vm == vm && call.method.mode != MigrationMode::postcopy;
   });
 }
 
@@ -335,17 +341,15 @@ void Hypervisor::on_pass(const HostId& source, const PassBegun& pass) {
   for (auto& [id, migration] : migrations_) {
     if (migration.call.source != source || migration.call.vm != pass.vm) continue;
     migration.passes = std::max(migration.passes, pass.pass);
-    const bool at_once = migration.call.mode == MigrationMode::postcopy;
-    const bool after_one = migration.call.mode == MigrationMode::postcopy_after_precopy;
-    if (at_once || (after_one && pass.pass >= 2)) try_switch(id);
+    if (migration.call.method.mode == MigrationMode::postcopy) try_switch(id);
   }
 }
 
-// While the connection was down, we may have missed the event of a pass. So this switches now. That
-// is safe, and at worst a pass too early.
+// While the connection was down, we may have missed the event of a pass. So this switches now.
 void Hypervisor::on_connected(const HostId& host) {
   for (const auto& [id, migration] : migrations_)
-    if (migration.call.source == host && is_switched(migration.call.mode)) try_switch(id);
+    if (migration.call.source == host && migration.call.method.mode == MigrationMode::postcopy)
+      try_switch(id);
 }
 
 // Tries the switch until libvirt accepts it or the migration has ended. Usually the attempt at the
@@ -366,15 +370,13 @@ void Hypervisor::try_switch(Owner id) {
       });
 }
 
-// In mode `postcopy`, a paused VM means that someone else paused it, so we report that. In the
-// other modes, QEMU itself may have paused the VM at the end of the precopy.
+// In mode `postcopy`, a paused VM means that someone else paused it, so we report that.
 void Hypervisor::switch_tried(Owner id, int tries, const Result<Switch>& result) {
   const auto asked = migrations_.find(id);
   if (asked == migrations_.end()) return;
   const MigrateCall& call = asked->second.call;
   const bool paused = result.ok() && result.value() == Switch::paused_by_somebody;
-  if (paused && call.mode == MigrationMode::postcopy)
-    listener_.domain_event({call.source, call.vm, actors::ports::DomainEvent::suspended});
+  if (paused) listener_.domain_event({call.source, call.vm, actors::ports::DomainEvent::suspended});
   if (result.ok()) return;
   asked->second.asked = false;
   scope_.after(switch_pause(tries), [this, id] { try_switch(id); });

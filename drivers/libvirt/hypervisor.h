@@ -9,9 +9,8 @@
 // threads. This takes long only if a thread is in a DNS lookup or a TCP connect. A running
 // migration continues without us, because the source's libvirtd controls it.
 //
-// This driver also does the switch to postcopy, because the reconciler's tick would be too slow.
-// With `postcopy`, it switches as soon as libvirt accepts it. With `postcopy_after_precopy`, it
-// switches when the second pass begins. A process can have only one Hypervisor (event_loop.h).
+// In mode `postcopy`, this driver also does the switch, as soon as libvirt accepts it. The
+// reconciler's tick would be too slow. A process can have only one Hypervisor (event_loop.h).
 #pragma once
 
 #include <functional>
@@ -42,6 +41,8 @@ class Hypervisor final : public actors::ports::Hypervisor {
   void close(const actors::HostId& host) override;
   void look_up(const actors::HostId& host, const actors::VmId& vm,
                actors::ports::Done<actors::ports::DomainStatus> done) override;
+  void read_progress(const actors::HostId& source, const actors::VmId& vm,
+                     actors::ports::Done<actors::ports::MigrationProgress> done) override;
   void describe(const actors::HostId& host, const actors::VmId& vm,
                 actors::ports::Done<actors::ports::Description> done) override;
   void remove_snapshots(const actors::HostId& host, const actors::VmId& vm,

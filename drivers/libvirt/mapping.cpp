@@ -175,6 +175,26 @@ bool is_about_to_end(const virTypedParameter* params, int count) {
   return rest == 0 || rest <= find(params, count, VIR_DOMAIN_JOB_MEMORY_BPS);
 }
 
+std::optional<actors::ports::MigrationProgress> to_progress(const virTypedParameter* params,
+                                                            int count) {
+  constexpr std::int64_t kMaxPageKib = 1 << 20;
+  const auto figure = [&](std::string_view field) {
+    return std::max<std::int64_t>(find(params, count, field), 0);
+  };
+  if (figure(VIR_DOMAIN_JOB_OPERATION) != VIR_DOMAIN_JOB_OPERATION_MIGRATION_OUT ||
+      figure(VIR_DOMAIN_JOB_MEMORY_PROCESSED) == 0)
+    return std::nullopt;
+  const std::int64_t page_kib =
+      std::min(figure(VIR_DOMAIN_JOB_MEMORY_PAGE_SIZE) / 1'024, kMaxPageKib);
+  return actors::ports::MigrationProgress{
+      figure(VIR_DOMAIN_JOB_MEMORY_ITERATION),
+      {figure(VIR_DOMAIN_JOB_MEMORY_PROCESSED) / 1'024},
+      {figure(VIR_DOMAIN_JOB_MEMORY_REMAINING) / 1'024},
+      {std::min(figure(VIR_DOMAIN_JOB_MEMORY_DIRTY_RATE), actors::kMaxAmount / kMaxPageKib) *
+       page_kib},
+      std::min(figure(VIR_DOMAIN_JOB_AUTO_CONVERGE_THROTTLE), actors::ports::kMaxThrottlePct)};
+}
+
 std::optional<MigrationStats> to_stats(const virTypedParameter* params, int count) {
   if (find(params, count, VIR_DOMAIN_JOB_OPERATION) != VIR_DOMAIN_JOB_OPERATION_MIGRATION_OUT)
     return std::nullopt;

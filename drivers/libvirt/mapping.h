@@ -51,6 +51,10 @@ actors::ports::Job to_job(const virTypedParameter* params, int count);
 /// QEMU cannot resume a postcopy that is stopped this late (libvirt.md §2 C10).
 bool is_about_to_end(const virTypedParameter* params, int count);
 
+/// None: the job is no outgoing migration, or QEMU has sent nothing yet.
+std::optional<actors::ports::MigrationProgress> to_progress(const virTypedParameter* params,
+                                                            int count);
+
 /// Migration statistics of a job-completed event. None: the job was no outgoing migration.
 std::optional<actors::ports::MigrationStats> to_stats(const virTypedParameter* params, int count);
 

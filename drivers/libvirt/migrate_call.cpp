@@ -40,6 +40,9 @@ class Params {
     const auto positive = static_cast<unsigned long long>(value);
     virTypedParamsAddULLong(&list_, &count_, &room_, name, positive);
   }
+  void small_number(const char* name, std::int64_t value) {
+    virTypedParamsAddInt(&list_, &count_, &room_, name, static_cast<int>(value));
+  }
   virTypedParameterPtr list() const { return list_; }
   unsigned count() const { return static_cast<unsigned>(count_); }
 
@@ -53,7 +56,9 @@ class Params {
 unsigned flags_of(const MigrateCall& call, MigrateKind kind, virDomainPtr domain) {
   unsigned flags = VIR_MIGRATE_LIVE | VIR_MIGRATE_PEER2PEER;
   if (kind == MigrateKind::resume) flags |= VIR_MIGRATE_POSTCOPY_RESUME | VIR_MIGRATE_POSTCOPY;
-  if (may_be_postcopy(call.mode)) flags |= VIR_MIGRATE_POSTCOPY;
+  if (may_be_postcopy(call.method.mode)) flags |= VIR_MIGRATE_POSTCOPY;
+  if (call.method.streams > 1) flags |= VIR_MIGRATE_PARALLEL;
+  if (call.method.throttle_pct > 0) flags |= VIR_MIGRATE_AUTO_CONVERGE;
   if (virDomainIsPersistent(domain) == 1)
     flags |= VIR_MIGRATE_PERSIST_DEST | VIR_MIGRATE_UNDEFINE_SOURCE;
   return flags;
@@ -62,10 +67,15 @@ unsigned flags_of(const MigrateCall& call, MigrateKind kind, virDomainPtr domain
 void fill(Params& params, const MigrateCall& call) {
   if (!call.migration_address.empty())
     params.text(VIR_MIGRATE_PARAM_URI, actors::ports::migration_uri(call.migration_address));
-  const bool at_once = call.mode == MigrationMode::postcopy;
+  const bool at_once = call.method.mode == MigrationMode::postcopy;
   params.number(VIR_MIGRATE_PARAM_BANDWIDTH, at_once ? kBeforeSwitchMibS : call.bandwidth_mib_s);
-  if (may_be_postcopy(call.mode))
+  if (may_be_postcopy(call.method.mode))
     params.number(VIR_MIGRATE_PARAM_BANDWIDTH_POSTCOPY, call.postcopy_bandwidth_mib_s);
+  if (call.method.streams > 1)
+    params.small_number(VIR_MIGRATE_PARAM_PARALLEL_CONNECTIONS, call.method.streams);
+  if (call.method.throttle_pct == 0) return;
+  params.small_number(VIR_MIGRATE_PARAM_AUTO_CONVERGE_INITIAL, call.method.throttle_pct);
+  params.small_number(VIR_MIGRATE_PARAM_AUTO_CONVERGE_INCREMENT, actors::ports::kThrottleStepPct);
 }
 
 bool stays_at_source(const Conn& conn, const actors::VmId& vm) {
@@ -120,7 +130,7 @@ MigrateEnd failed_later(const Conn& conn, const MigrateCall& call, std::string_v
                         const Fault& fault) {
   const bool stays = stays_at_source(conn, call.vm);
   const bool in_file = stays && fault.code == VIR_ERR_OPERATION_ABORTED &&
-                       may_be_postcopy(call.mode) && has_memory_in_file(conn, call.vm);
+                       may_be_postcopy(call.method.mode) && has_memory_in_file(conn, call.vm);
   const Errc code = ended_at_target(fault) ? Errc::vanished : Errc::outcome_unknown;
   MigrateEnd end{failed(code, tried, fault, in_file ? kInFile : kLookFirst), {}};
   if (stays) end.if_no_pass = failed(Errc::refused, tried, fault, in_file ? kInFile : kNotBegun);

@@ -117,7 +117,7 @@ class Watch {
     if (unchanged_ == kMaxUnchanged)
       give_up("Nova has left the migration `" + record.status +
               "` for 15 minutes; restart nova-compute on " + call_.source.text);
-    if (is_switched(call_.mode))
+    if (call_.method.mode == actors::ports::MigrationMode::postcopy)
       static_cast<void>(attempt([&] { return force(api_, call_.vm, record); }));
     return record.status == "completed";
   }

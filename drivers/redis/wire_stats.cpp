@@ -24,7 +24,7 @@ using reactor::Result;
 
 constexpr std::string_view kVersion = "1";
 constexpr std::size_t kHeader = 14;  ///< number of fields before the VMs
-constexpr std::size_t kVmNumbers = 10, kVmNumbersWithoutGuest = 8;
+constexpr std::size_t kVmNumbers = 12, kVmNumbersWithoutGuest = 8;
 constexpr std::string_view kPressure = "mem_pressure";  ///< optional, after the header
 
 struct ValueFields {
@@ -44,10 +44,10 @@ struct ReplyFields {
 };
 
 /// The upper limits of the numbers in a VM's field: CPU, vCPUs, memory, four I/O rates, CPU wait,
-/// need, balloon.
+/// need, balloon, dirty rate, working set.
 constexpr std::array<std::int64_t, kVmNumbers> kVmLimits{
-    kMaxMcores, kMaxVcpus,  kMaxAmount, kMaxAmount, kMaxAmount,
-    kMaxAmount, kMaxAmount, kMaxMcores, kMaxAmount, kMaxAmount};
+    kMaxMcores, kMaxVcpus,  kMaxAmount, kMaxAmount, kMaxAmount, kMaxAmount,
+    kMaxAmount, kMaxMcores, kMaxAmount, kMaxAmount, kMaxAmount, kMaxAmount};
 
 // Ignores further words, because newer agents may add some.
 bool read_numbers(std::string_view text, std::array<std::int64_t, kVmNumbers>& numbers) {
@@ -68,6 +68,7 @@ bool read_vm(std::string_view text, VmSample& vm) {
   if (!read_numbers(text, n) || n[1] < 1) return false;
   vm.use = {{n[0]}, {n[2]}, {n[7]}, {n[3], n[4], n[5], n[6]}};
   vm.guest = {{n[8]}, {n[9]}};
+  vm.writes = {{n[10]}, {n[11]}};
   vm.vcpus = static_cast<std::int32_t>(n[1]);
   return true;
 }
@@ -200,9 +201,11 @@ std::string vm_text(const VmSample& vm) {
   for (const IoKind& kind : kIoKinds)
     text.append(std::to_string(vm.use.io.*kind.field)).append(" ");
   text.append(std::to_string(vm.use.cpu_wait.count));
-  if (vm.guest == GuestMemory{}) return text;
-  for (const actors::Kib memory : {vm.guest.need, vm.guest.balloon})
-    text.append(" ").append(std::to_string(memory.count));
+  const std::array more{vm.guest.need, vm.guest.balloon, vm.writes.per_core_s,
+                        vm.writes.working_set};
+  const std::size_t used = vm.writes != GuestWrites{} ? 4 : vm.guest != GuestMemory{} ? 2 : 0;
+  for (std::size_t i = 0; i < used; ++i)
+    text.append(" ").append(std::to_string(more[i].count));
   return text;
 }
 

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "drivers/sim/migration_loss.h"
+
 namespace drivers::sim {
 
 using actors::ports::DomainEvent;
@@ -16,9 +18,9 @@ using reactor::Unit;
 namespace {
 
 constexpr std::int64_t kKilobyte = 1'000;
-constexpr Duration kFaultsCounted{1'000};
+constexpr Duration kFaultsCounted{500};
+constexpr Duration kShortestPeriod{1'000};
 constexpr std::int64_t kPageBytes = 4'096;
-constexpr std::int64_t kNsPerSecond = 1'000'000'000;
 constexpr Duration kBetweenEvents{10};  // between an event on one host and the next on the other
 constexpr Duration kSourceEnds{300};    // precopy: after the target resumed (libvirt.md §1)
 
@@ -32,29 +34,29 @@ Migrator::Migrator(reactor::Scheduler& loop, World& world, const LinkModel& link
     : loop_(loop),
       world_(world),
       link_(link),
-      usable_bytes_s_(link.bytes_s * link.usable_pct / 100),
-      network_(loop, usable_bytes_s_) {
+      network_(loop, link.bytes_s * link.usable_pct / 100) {
   network_.on_rate([this](std::size_t host, std::int64_t bytes_s) {
     world_.spend_on_moving(host, link_.cpu_per_100mb_s * (bytes_s / kKilobyte) / (100 * kKilobyte));
   });
 }
 
-void Migrator::begin(std::size_t vm, std::size_t source, std::size_t target, MigrationMode mode,
-                     Done done, bool bare) {
+void Migrator::begin(std::size_t vm, std::size_t source, std::size_t target,
+                     const actors::ports::MigrationMethod& method, Done done, bool bare) {
   const std::string what = "migrating " + world_.vms()[vm].model.name + ": ";
   if (migrating(vm)) return done(Error{Errc::busy, what + "it is migrating already"});
   // libvirt's VIR_ERR_OPERATION_INVALID. The caller cannot know whether the migration has begun.
   if (!runs(world_.domain(source, vm)))
     return done(Error{Errc::outcome_unknown, what + "domain is not running"});
   const bool paused = world_.domain(source, vm)->state == DomainState::paused;
-  if (paused && may_be_postcopy(mode))
+  if (paused && may_be_postcopy(method.mode))
     return done(Error{Errc::refused, what + "post-copy is not supported with paused migration"});
   if (world_.hosts()[target].power != HostPower::awake)
     return done(Error{Errc::refused, what + "the target does not answer"});
   if (cut_.contains(source) || cut_.contains(target))
     return done(Error{Errc::outcome_unknown, what + "no connection to the target"});
-  Move move{.vm = vm, .source = source, .target = target, .mode = mode, .done = std::move(done)};
-  move.postcopy = is_switched(mode);
+  Move move{
+      .vm = vm, .source = source, .target = target, .method = method, .done = std::move(done)};
+  move.postcopy = method.mode == MigrationMode::postcopy;
   move.bare = move.stays_defined = bare;
   move.paused = paused;
   move.began = loop_.now();
@@ -73,16 +75,36 @@ Result<Unit> Migrator::abort(std::size_t vm) {
   return Unit{};
 }
 
+Result<actors::ports::MigrationProgress> Migrator::progress(std::size_t vm) const {
+  const auto found = moves_.find(vm);
+  if (found == moves_.end() || found->second.passes == 0 || found->second.broken)
+    return Error{Errc::refused, "QEMU sends no memory"};
+  const Move& move = found->second;
+  const std::int64_t left = network_.left(move.flow);
+  return actors::ports::MigrationProgress{move.passes,
+                                          {(move.bytes - left) / 1'024},
+                                          {left / 1'024},
+                                          {move.dirty_bytes_s / 1'024},
+                                          move.throttle_pct};
+}
+
+Result<Unit> Migrator::set_downtime(std::size_t vm, Duration downtime) {
+  if (const auto runs = progress(vm); !runs.ok()) return runs.error();
+  moves_.at(vm).downtime_limit = downtime;
+  return Unit{};
+}
+
 // After the switch, the rest of the current pass must be sent, and all pages that changed since the
 // pass began.
 Result<Unit> Migrator::switch_over(std::size_t vm) {
   const auto found = moves_.find(vm);
-  const bool can = found != moves_.end() && may_be_postcopy(found->second.mode) &&
+  const bool can = found != moves_.end() && may_be_postcopy(found->second.method.mode) &&
                    found->second.passes > 0 && !found->second.switched && !found->second.broken;
   if (!can) return Error{Errc::refused, "switching: no postcopy, not copied yet, or switched"};
   Move& move = found->second;
   const std::int64_t left = network_.left(move.flow);
   stop(move);
+  move.bytes -= left;
   move.postcopy = true;
   stop_source(move);
   move.rest = std::min(move.rest + left, memory_of(move));
@@ -108,7 +130,9 @@ void Migrator::after(Duration delay, const Move& move, Step step) {
   });
 }
 
-void Migrator::send(Move& move, std::int64_t bytes, Step then, std::int64_t max_bytes_s) {
+// After the switch, only one connection carries data.
+void Migrator::send(Move& move, std::int64_t bytes, Step then) {
+  const std::int64_t max_bytes_s = link_.stream_bytes_s * (move.postcopy ? 1 : move.method.streams);
   move.bytes += bytes;
   move.flow = network_.send(
       move.source, move.target, bytes,
@@ -123,7 +147,8 @@ void Migrator::accepted(Move& move) {
     return paused_meanwhile(move);
   world_.appear(move.target, move.vm, DomainState::paused_migrating);
   world_.announce(move.target, move.vm, DomainEvent::arriving);
-  if (move.mode == MigrationMode::postcopy) return stop_source(move);
+  if (move.postcopy) return stop_source(move);
+  slow_source(move, kCopyLossPct * link_.page_faults_pct / 100);
   pass(move, memory_of(move));
 }
 
@@ -132,24 +157,42 @@ void Migrator::pass(Move& move, std::int64_t bytes) {
   world_.counted(move.source);
   move.cpu_ns = world_.domain(move.source, move.vm)->cpu_ns;
   move.pass_began = loop_.now();
+  move.rest = bytes;
   send(move, bytes, &Migrator::pass_ended);
 }
 
+// QEMU judges the rest by the speed that it has just had.
 void Migrator::pass_ended(Move& move) {
   const std::int64_t rest = updated_since_pass_began(move);
-  const bool little = rest * 1'000 <= usable_bytes_s_ * link_.downtime_limit.count();
-  if (move.mode == MigrationMode::postcopy_after_precopy || little) return stop_source(move);
+  const Duration took = std::max(loop_.now() - move.pass_began, Duration{1});
+  if (rest <= move.rest / took.count() * move.downtime_limit.count()) return stop_source(move);
+  move.period = {move.period.time + took, move.period.sent + move.rest, move.period.changed + rest};
+  if (move.period.time >= kShortestPeriod) end_period(move);
   pass(move, rest);
+}
+
+// Auto-converge takes a step in each second period that leaves over half of what it has sent.
+void Migrator::end_period(Move& move) {
+  const Period period = std::exchange(move.period, {});
+  move.dirty_bytes_s = period.changed * 1'000 / period.time.count();
+  if (move.method.throttle_pct == 0 || 2 * period.changed <= period.sent ||
+      ++move.slow_periods % 2 != 0)
+    return;
+  move.throttle_pct = move.throttle_pct == 0
+                          ? move.method.throttle_pct
+                          : std::min(move.throttle_pct + actors::ports::kThrottleStepPct,
+                                     actors::ports::kMaxThrottlePct);
+  slow_source(move, move.throttle_pct);
+}
+
+void Migrator::slow_source(const Move& move, std::int64_t loss_pct) {
+  if (world_.domain(move.source, move.vm)) world_.slow_down(move.source, move.vm, loss_pct);
 }
 
 std::int64_t Migrator::updated_since_pass_began(Move& move) {
   world_.counted(move.source);
   const std::int64_t cpu_ns = world_.domain(move.source, move.vm)->cpu_ns - move.cpu_ns;
-  const std::int64_t per_cpu_ms = world_.vms()[move.vm].model.dirty_bytes / 1'000;
-  const std::int64_t updated = per_cpu_ms * (cpu_ns / (kNsPerSecond / 1'000));
-  const std::int64_t ms = std::max((loop_.now() - move.pass_began).count(), std::int64_t{1});
-  move.dirty_bytes_s = updated * 1'000 / ms;
-  return std::min(updated, memory_of(move));
+  return world_.vms()[move.vm].changes_in(cpu_ns);
 }
 
 void Migrator::stop_source(Move& move) {
@@ -172,7 +215,8 @@ void Migrator::run_on_target(Move& move) {
   resumed(move);
   world_.set_state(move.target, move.vm, DomainState::running_postcopy, true);
   world_.announce(move.target, move.vm, DomainEvent::resumed_postcopy);
-  send(move, move.rest, &Migrator::all_arrived, usable_bytes_s_ * link_.background_pct / 100);
+  move.missing_at_switch = std::max(move.missing_at_switch, move.rest);
+  send(move, move.rest, &Migrator::all_arrived);
   fault_pages(move);
 }
 
@@ -184,13 +228,12 @@ void Migrator::resumed(Move& move) {
   move.missed_ns = world_.vms()[move.vm].wants * (move.resumed - move.stopped).count();
 }
 
-// The VM is slowed down in proportion to its missing pages. This is an upper limit, because hot
-// pages are sent first (paper §III-A).
 void Migrator::fault_pages(Move& move) {
   if (move.arrived) return;
-  const std::int64_t kib = network_.left(move.flow) / 1'024;
-  const std::int64_t all_kib = world_.vms()[move.vm].model.memory.count;
-  world_.slow_down(move.target, move.vm, link_.page_faults_pct * kib / all_kib);
+  const std::int64_t loss_pct =
+      postcopy_loss_pct({memory_of(move), world_.vms()[move.vm].working_set(),
+                         move.missing_at_switch, network_.left(move.flow)});
+  world_.slow_down(move.target, move.vm, loss_pct * link_.page_faults_pct / 100);
   after(kFaultsCounted, move, &Migrator::fault_pages);
 }
 
@@ -232,6 +275,7 @@ void Migrator::call_returns(Move& move) {
 void Migrator::finish(Move& move, const Result<Unit>& result) {
   const Done done = std::move(move.done);
   const MigrationRecord record = record_of(move, result.ok());
+  slow_source(move, 0);
   moves_.erase(move.vm);
   if (on_end_) on_end_(record);
   if (done) done(result);
@@ -246,18 +290,16 @@ MigrationRecord Migrator::record_of(const Move& move, bool completed) const {
   return {.vm = move.vm,
           .source = move.source,
           .target = move.target,
-          .mode = move.mode,
           .began = move.began.time_since_epoch(),
           .ended = loop_.now().time_since_epoch(),
+          .postcopy = move.postcopy && move.switched ? loop_.now() - move.stopped : Duration{},
           .downtime = move.resumed > move.stopped ? move.resumed - move.stopped : Duration{0},
           .missed_ns = move.missed_ns,
           .completed = completed};
 }
 
 std::int64_t Migrator::memory_of(const Move& move) const {
-  const Vm& vm = world_.vms()[move.vm];
-  const Kib full = std::min(vm.model.memory * vm.model.resident_pct / 100, vm.memory.actual());
-  return std::max(full, vm.memory.touched()).count * 1'024;
+  return world_.vms()[move.vm].bytes_to_copy();
 }
 
 }  // namespace drivers::sim

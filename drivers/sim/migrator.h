@@ -4,7 +4,8 @@
 //
 // Postcopy switches at once. Then the memory follows, and the VM waits for missing pages. Precopy
 // copies the memory in passes, and each pass sends the pages that changed during the one before. It
-// ends when the rest can be sent within the downtime limit. For a busy VM this may never happen.
+// ends when the rest can be sent within the downtime limit. For a busy VM this may never happen,
+// unless QEMU slows it down.
 #pragma once
 
 #include <map>
@@ -21,8 +22,8 @@ namespace drivers::sim {
 /// A migration that has ended, with or without success.
 struct MigrationRecord {
   std::size_t vm = 0, source = 0, target = 0;
-  actors::ports::MigrationMode mode{};
   Duration began{}, ended{};   ///< when the call began, and when it returned
+  Duration postcopy{};         ///< how long its memory was on two hosts
   Duration downtime{};         ///< from the stop on the source until the VM runs on the target
   std::int64_t missed_ns = 0;  ///< CPU time that the VM would have used during the downtime
   bool completed = false;
@@ -44,9 +45,13 @@ class Migrator {
   /// already), refused, outcome_unknown (the caller cannot know whether the migration has begun).
   /// `bare`: the VM stays defined on the source, and is not defined on the target.
   void begin(std::size_t vm, std::size_t source, std::size_t target,
-             actors::ports::MigrationMode mode, Done done, bool bare = false);
+             const actors::ports::MigrationMethod& method, Done done, bool bare = false);
   /// Errors: refused (the VM does not migrate, or its migration has switched).
   reactor::Result<reactor::Unit> abort(std::size_t vm);
+
+  /// Errors of these two: refused (the VM does not migrate, or nothing was sent yet).
+  reactor::Result<actors::ports::MigrationProgress> progress(std::size_t vm) const;
+  reactor::Result<reactor::Unit> set_downtime(std::size_t vm, Duration downtime);
 
   /// Switches a running precopy to postcopy. Errors: refused (the VM does not migrate, its first
   /// pass has not begun, its mode allows no postcopy, or the migration has switched).
@@ -83,6 +88,7 @@ class Migrator {
   /// both ends notice this after a while.
   void hold(std::size_t host, bool held, bool cut);
 
+  const LinkModel& link() const { return link_; }
   std::size_t under_way() const { return moves_.size(); }
   bool migrating(std::size_t vm) const { return moves_.contains(vm); }
   /// True if the host is source or target of a running migration. False for a host that crashed,
@@ -90,9 +96,14 @@ class Migrator {
   bool involves(std::size_t host) const;
 
  private:
+  /// QEMU judges passes that together have taken a second or more.
+  struct Period {
+    Duration time{};
+    std::int64_t sent = 0, changed = 0;  ///< bytes
+  };
   struct Move {
     std::size_t vm, source, target;
-    actors::ports::MigrationMode mode;
+    actors::ports::MigrationMethod method;
     Done done;
     Instant began{}, stopped{}, resumed{};
     std::int64_t missed_ns = 0;
@@ -106,9 +117,13 @@ class Migrator {
     bool paused = false;         ///< the VM was paused before the migration, and stays paused
     bool over = false;           ///< nothing is left to copy; only the call has not returned yet
     std::int64_t passes = 0, bytes = 0;
-    std::int64_t dirty_bytes_s = 0;  ///< how fast the VM changed its memory in the last pass
-    std::int64_t cpu_ns = 0;         ///< CPU time of the source's domain when this pass began
-    std::int64_t rest = 0;           ///< postcopy: bytes to send after the switch
+    Duration downtime_limit = actors::ports::kDefaultDowntime;
+    Period period{};
+    std::int64_t dirty_bytes_s = 0;  ///< how fast the VM changed its memory in the last period
+    std::int64_t slow_periods = 0, throttle_pct = 0;  ///< auto-converge
+    std::int64_t missing_at_switch = 0;
+    std::int64_t cpu_ns = 0;  ///< CPU time of the source's domain when this pass began
+    std::int64_t rest = 0;    ///< bytes to send in this pass, or after the switch
     Instant pass_began{};
     Network::FlowId flow = 0;
     int serial = 0;  ///< changes when the planned next steps are cancelled
@@ -117,14 +132,15 @@ class Migrator {
   using Step = void (Migrator::*)(Move&);
 
   void after(Duration delay, const Move& move, Step step);
-  void send(Move& move, std::int64_t bytes, Step then,
-            std::int64_t max_bytes_s = Network::kNoLimit);
+  void send(Move& move, std::int64_t bytes, Step then);
   Move* find(std::size_t vm, int serial);
 
   void accepted(Move& move);
   void paused_meanwhile(Move& move);
   void pass(Move& move, std::int64_t bytes);
   void pass_ended(Move& move);
+  void end_period(Move& move);
+  void slow_source(const Move& move, std::int64_t loss_pct);
   void stop_source(Move& move);
   void run_on_target(Move& move);
   void fault_pages(Move& move);
@@ -158,7 +174,6 @@ class Migrator {
   reactor::Scheduler& loop_;
   World& world_;
   const LinkModel link_;
-  const std::int64_t usable_bytes_s_;
   Network network_;
   OnStats on_stats_;
   std::function<void(const MigrationRecord&)> on_end_;

@@ -26,11 +26,10 @@ struct LinkModel {
   std::int64_t usable_pct = 100;  ///< share of it that migrations can use
   Duration setup{1'000};          ///< from the call to the first page (paper §III-A: α)
   Duration downtime{200};         ///< how long the VM stops at a switch to postcopy
-  Duration downtime_limit{300};   ///< precopy stops the VM when the rest can be sent in this time
-  std::int64_t background_pct = 100;  ///< share of the usable rate after a switch to postcopy
-  /// Right after a switch to postcopy, a VM waits for pages and loses this share of the CPU that it
-  /// wants. The loss gets smaller as the pages arrive.
-  std::int64_t page_faults_pct = 20;
+  /// What one connection carries: 10 Gbit/s, as QEMU's developers and oVirt report.
+  std::int64_t stream_bytes_s = 1'250'000'000;
+  /// This share of the work that a real guest loses by page faults counts (migration_loss.h).
+  std::int64_t page_faults_pct = 100;
   /// CPU that a migration uses on each of its two hosts, for each 100 MB/s. Paper §II-A.2: 3 W for
   /// 2 GB in 60 s, mainly by CPU. By Table II a core draws 47 W, so this is 6.4 % of a core at 36
   /// MB/s.
@@ -107,8 +106,9 @@ struct VmModel {
   actors::HostId on;
   std::int64_t vcpus = 1;
   actors::Kib memory;
-  std::int64_t resident_pct = 100;  ///< its file cache grows up to this share of its memory
-  std::int64_t dirty_bytes = 0;     ///< memory that it changes per second of CPU time
+  std::int64_t resident_pct = 100;    ///< its file cache grows up to this share of its memory
+  std::int64_t working_set_pct = 25;  ///< it reads and writes mostly in this share of its memory
+  std::int64_t dirty_bytes = 0;       ///< memory that it changes per second of CPU time
   LoadModel load;
   bool has_snapshot = false;
   bool autostart = false;  ///< on every host that defines it
@@ -217,19 +217,10 @@ struct ManualAction {
 };
 
 /// The kinds of runs: two baselines without a controller, and one for each migration mode.
-enum class RunKind {
-  none,
-  ideal,
-  precopy,
-  precopy_then_postcopy,
-  postcopy_after_precopy,
-  postcopy
-};
+enum class RunKind { none, ideal, precopy, postcopy, automatic };
 constexpr auto names(RunKind) {
   using namespace std::string_view_literals;
-  return std::array{
-      "none"sv,    "ideal"sv, "precopy"sv, "precopy_then_postcopy"sv, "postcopy_after_precopy"sv,
-      "postcopy"sv};
+  return std::array{"none"sv, "ideal"sv, "precopy"sv, "postcopy"sv, "auto"sv};
 }
 
 /// What the runs `none` and `ideal` mean: see tools/sim/experiments/baselines.h.

@@ -131,7 +131,8 @@ void SimAgent::put_info() {
                            .qemu_user = {},
                            .address_here = {},
                            .machine = model().plan.name.text,
-                           .can_suspend = model().s3}}};
+                           .can_suspend = model().s3,
+                           .link_mbit = shared_.migrator.link().bytes_s / 125'000}}};
   info.vms.reserve(shared_.world.hosts()[host_].domains.size());
   for (const Domain& domain : shared_.world.hosts()[host_].domains) {
     const Vm& vm = shared_.world.vms()[domain.vm];

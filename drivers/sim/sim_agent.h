@@ -7,6 +7,7 @@
 
 #include <optional>
 
+#include "actors/agent/dirty_meter.h"
 #include "actors/agent/memory_manager.h"
 #include "actors/agent/suspend_machine.h"
 #include "drivers/sim/agent_outlet.h"
@@ -85,8 +86,10 @@ class SimAgent {
     actors::ports::GuestMemory guest{};
     std::int32_t vcpus = 1;
     std::int64_t cpu_ns = INT64_MAX, wait_ns = 0;  ///< at the last sample; the maximum: none yet
+    actors::agent::DirtyMeter meter{};
   };
 
+  void measure_writes(Counter& counter, const Domain& domain, actors::Mcores cpu);
   void list_domains(const Host& host);
   void manage_memory(const Host& host);
   void act(const actors::agent::MemoryAction& action);

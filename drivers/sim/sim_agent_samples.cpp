@@ -120,14 +120,31 @@ std::vector<VmSample> SimAgent::vm_samples(const Host& host, std::int64_t dt_ms)
     const std::int64_t ran = domain.cpu_ns - std::exchange(counter.cpu_ns, domain.cpu_ns);
     const std::int64_t waited = domain.wait_ns - std::exchange(counter.wait_ns, domain.wait_ns);
     if (ran < 0) continue;
+    const Mcores cpu = mcores(ran, dt_ms);
+    measure_writes(counter, domain, cpu);
     out.push_back({counter.id,
-                   {.cpu = mcores(ran, dt_ms),
+                   {.cpu = cpu,
                     .memory = counter.memory,
                     .cpu_wait = waited > 0 ? mcores(waited, dt_ms) : Mcores{}},
                    counter.vcpus,
-                   counter.guest});
+                   counter.guest,
+                   counter.meter.writes()});
   }
   return out;
+}
+
+// Each page that QEMU compares stands for 2 MiB.
+void SimAgent::measure_writes(Counter& counter, const Domain& domain, Mcores cpu) {
+  using Action = actors::agent::DirtyMeter::Action;
+  constexpr std::int64_t kKibOfSample = 2'048;
+  actors::agent::DirtyMeter& meter = counter.meter;
+  const Instant now = shared_.loop.now();
+  const auto action = meter.step(now, cpu);
+  if (action == Action::start && domain.job) meter.take(now, std::nullopt);
+  if (action != Action::read) return;
+  const std::int64_t cpu_ns = meter.cpu().count * meter.period().count() * kNsPerUs;
+  const std::int64_t kib = shared_.world.vms()[counter.vm].changes_in(cpu_ns) / 1'024;
+  meter.take(now, Kib{kib / kKibOfSample * kKibOfSample});
 }
 
 // While nothing changes, the manager only follows its timers. So it may look less often, or not at
@@ -184,6 +201,7 @@ void SimAgent::list_domains(const Host& host) {
     if (known != before.end() && known->id == vm.id) {
       counter.cpu_ns = known->cpu_ns;
       counter.wait_ns = known->wait_ns;
+      counter.meter = known->meter;
     }
     counter.place = counters_.size();
     counters_.push_back(counter);

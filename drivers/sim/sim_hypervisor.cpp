@@ -11,6 +11,7 @@ using actors::ports::Done;
 using actors::ports::InspectCall;
 using actors::ports::Inspection;
 using actors::ports::MigrateCall;
+using actors::ports::MigrationProgress;
 using actors::ports::VmSnapshots;
 using reactor::Errc;
 using reactor::Error;
@@ -225,6 +226,15 @@ void SimHypervisor::look_up(const HostId& host, const VmId& vm, Done<DomainStatu
       });
 }
 
+void SimHypervisor::read_progress(const HostId& source, const VmId& vm,
+                                  Done<MigrationProgress> done) {
+  ask(source, kLibvirtAnswers, std::move(done),
+      [this, vm](std::size_t) -> Result<MigrationProgress> {
+        const auto known = world_.find(vm);
+        return known ? migrator_.progress(*known) : not_found(vm);
+      });
+}
+
 void SimHypervisor::describe(const HostId& host, const VmId& vm, Done<Description> done) {
   ask(host, kLibvirtAnswers, std::move(done), [this, vm](std::size_t place) -> Result<Description> {
     const auto known = world_.find(vm);
@@ -326,8 +336,8 @@ void SimHypervisor::migrate_now(const MigrateCall& call, const Done<Unit>& done)
   if (faults_.now(FaultKind::request_lost, call.source) || !daemon_runs(*target))
     return done(closed);
   if (!faults_.now(FaultKind::answer_lost, call.source))
-    return migrator_.begin(*vm, *source, *target, call.mode, done);
-  migrator_.begin(*vm, *source, *target, call.mode, [](const auto&) {});
+    return migrator_.begin(*vm, *source, *target, call.method, done);
+  migrator_.begin(*vm, *source, *target, call.method, [](const auto&) {});
   done(closed);
 }
 
@@ -345,19 +355,21 @@ void SimHypervisor::resume_now(const MigrateCall& call, const Done<Unit>& done) 
 void SimHypervisor::act(const actors::ports::ActCall& call, Done<Unit> done) {
   ask(call.host, kLibvirtAnswers, std::move(done), [=, this](std::size_t place) -> Result<Unit> {
     const auto known = world_.find(call.vm);
-    return known ? do_act(place, *known, call.act) : not_found(call.vm);
+    return known ? do_act(place, *known, call) : not_found(call.vm);
   });
 }
 
-Result<Unit> SimHypervisor::do_act(std::size_t host, std::size_t vm, DomainAct act) {
-  switch (act) {
+Result<Unit> SimHypervisor::do_act(std::size_t host, std::size_t vm,
+                                   const actors::ports::ActCall& call) {
+  switch (call.act) {
     case DomainAct::suspend: return suspend(host, vm);
     case DomainAct::start: return start(host, vm);
     case DomainAct::destroy:
-    case DomainAct::discard: return destroy(host, vm, act);
+    case DomainAct::discard: return destroy(host, vm, call.act);
     case DomainAct::undefine: return undefine(host, vm);
     case DomainAct::abort: return migrator_.abort(vm);
     case DomainAct::switch_over: return migrator_.switch_over(vm);
+    case DomainAct::set_downtime: return migrator_.set_downtime(vm, call.downtime);
     case DomainAct::pause_postcopy: return migrator_.pause(vm);
     case DomainAct::shut_down:
     case DomainAct::switch_off: break;

@@ -38,6 +38,8 @@ class SimHypervisor final : public actors::ports::Hypervisor, private WorldListe
   void close(const HostId& host) override;
   void look_up(const HostId& host, const VmId& vm,
                actors::ports::Done<actors::ports::DomainStatus> done) override;
+  void read_progress(const HostId& source, const VmId& vm,
+                     actors::ports::Done<actors::ports::MigrationProgress> done) override;
   void describe(const HostId& host, const VmId& vm,
                 actors::ports::Done<actors::ports::Description> done) override;
   void remove_snapshots(const HostId& host, const VmId& vm, const actors::ports::VmSnapshots& saved,
@@ -77,7 +79,7 @@ class SimHypervisor final : public actors::ports::Hypervisor, private WorldListe
   template <class T, class How>
   void ask(const HostId& host, Duration takes, actors::ports::Done<T> done, How how);
   reactor::Result<reactor::Unit> do_act(std::size_t host, std::size_t vm,
-                                        actors::ports::DomainAct act);
+                                        const actors::ports::ActCall& call);
   reactor::Result<reactor::Unit> suspend(std::size_t host, std::size_t vm);
   reactor::Result<reactor::Unit> start(std::size_t host, std::size_t vm);
   reactor::Result<reactor::Unit> destroy(std::size_t host, std::size_t vm,

@@ -122,7 +122,7 @@ bool SimOperator::migrate(const ManualAction& deed, Spot at) {
   if (!reaches(to) || migrator_.migrating(at.vm)) return false;
   moving_.emplace(at.vm, to);
   migrator_.begin(
-      at.vm, at.host, to, actors::ports::MigrationMode::precopy,
+      at.vm, at.host, to, {actors::ports::MigrationMode::precopy},
       [this, vm = at.vm](const auto&) { moving_.erase(vm); },
       deed.kind == ManualActionKind::migrate_bare);
   return true;

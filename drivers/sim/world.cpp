@@ -57,6 +57,20 @@ VmId vm_id(std::size_t place) {
   return {kVersion4, kVariant1 | (place + 1)};
 }
 
+std::int64_t Vm::bytes_to_copy() const {
+  const Kib full = std::min(model.memory * model.resident_pct / 100, memory.actual());
+  return std::max(full, memory.touched()).count * 1'024;
+}
+
+std::int64_t Vm::working_set() const {
+  return std::min(model.memory.count * 1'024 / 100 * model.working_set_pct, bytes_to_copy());
+}
+
+std::int64_t Vm::changes_in(std::int64_t cpu_ns) const {
+  constexpr std::int64_t kNsPerMs = 1'000'000;
+  return std::min(model.dirty_bytes / 1'000 * (cpu_ns / kNsPerMs), working_set());
+}
+
 World::World(reactor::Scheduler& loop, const Scenario& scenario)
     : loop_(loop),
       loads_end_(scenario.loads_end),

@@ -34,7 +34,7 @@ struct Domain {
   actors::ports::DomainState state = actors::ports::DomainState::running;
   bool job = false;               ///< this domain is the source or target of a migration
   bool busy = false;              ///< a save, snapshot, backup or block job is active
-  std::int64_t slow_pct = 0;      ///< share of the wanted CPU that it loses by waiting for pages
+  std::int64_t slow_pct = 0;      ///< share of the wanted CPU that it loses by its migration
   Ucores rate = 0;                ///< CPU that it gets now
   Ucores wants = 0;               ///< Vm::wants, or 0 while the domain does not run
   Ucores waits = 0;               ///< how much its vCPUs wait for a core now
@@ -97,6 +97,11 @@ struct Vm {
   GuestMemory memory{model};
 
   bool runs_nowhere() const { return lost || wish == Wish::off; }
+  // These three return bytes.
+  std::int64_t bytes_to_copy() const;
+  std::int64_t working_set() const;
+  /// How much of its memory the guest changes with this CPU time.
+  std::int64_t changes_in(std::int64_t cpu_ns) const;
 };
 
 /// Sums over all hosts. Each host counts until its counters were last updated.
@@ -157,7 +162,7 @@ class World {
   /// Starts the VM on this host. A VM that was lost runs again.
   void begin(std::size_t host, std::size_t vm);
   void set_state(std::size_t host, std::size_t vm, actors::ports::DomainState state, bool job);
-  /// The VM loses `pct` percent of its wanted CPU, because it waits for pages.
+  /// The VM loses `pct` percent of its wanted CPU: it waits for pages, or QEMU slows it down.
   void slow_down(std::size_t host, std::size_t vm, std::int64_t pct);
   /// CPU that the host spends on migrations from now on.
   void spend_on_moving(std::size_t host, Ucores cpu);

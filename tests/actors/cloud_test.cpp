@@ -139,7 +139,7 @@ TEST_CASE(
   world.load_all(900);
   REQUIRE(run_safely(world, [&] { return world.place("a") != world.place("b"); }, 130s));
   CHECK(world.migrations().size() == 2);
-  CHECK(world.migrations().back().call.mode == ports::MigrationMode::postcopy);
+  CHECK(world.migrations().back().call.method.mode == ports::MigrationMode::postcopy);
   world.check_replays();
 }
 
@@ -154,12 +154,12 @@ TEST_CASE("cloud: an unchanged host is not written to the journal again") {
 
 TEST_CASE("cloud: postcopy needs the operator's word, and no switch is asked without it") {
   Settings settings = cloud_of(3, false);
-  settings.migration.mode = ports::MigrationMode::precopy_then_postcopy;
+  settings.migration.mode = ports::MigrationMode::automatic;
   World world{settings, 60s};
   world.add("a", "s1");
   world.add("b", "s2");
   REQUIRE(world.run_until([&] { return world.migrating("a") || world.migrating("b"); }));
-  CHECK(world.migrations().front().call.mode == ports::MigrationMode::precopy);
+  CHECK(world.migrations().front().call.method.mode == ports::MigrationMode::precopy);
   settings.migration.mode = ports::MigrationMode::postcopy;
   world.run_without_controller(1s);
   world.set(settings);
@@ -172,9 +172,9 @@ TEST_CASE("cloud: a host's own configuration can forbid postcopy") {
     return ports::HostInfo{.facts = ports::HostFacts{.manager_postcopy = permits}};
   };
   CHECK(usual_mode(cloud_of(1), source(false)) == ports::MigrationMode::precopy);
-  CHECK(usual_mode(cloud_of(1), source({})) == ports::MigrationMode::postcopy);
+  CHECK(usual_mode(cloud_of(1), source({})) == ports::MigrationMode::automatic);
   CHECK(usual_mode(cloud_of(1, false), source(true)) == ports::MigrationMode::precopy);
-  CHECK(usual_mode(pool_of(1, 1), source(false)) == ports::MigrationMode::postcopy);
+  CHECK(usual_mode(pool_of(1, 1), source(false)) == ports::MigrationMode::automatic);
 }
 
 TEST_CASE("cloud: VMs move only where the cloud would allow it") {
@@ -228,13 +228,14 @@ TEST_CASE("cloud: on rack servers, a burst of new VMs finds room while the next 
   had_a_burst(world, 10);
   run_safely(world, never, 20min);
   REQUIRE(asleep(world) >= 6);
-  CHECK(world.effects<effect::WakeHost>().empty());
+  const std::size_t wakes = world.effects<effect::WakeHost>().size();
+  run_safely(world, never, 10min);
+  CHECK(world.effects<effect::WakeHost>().size() == wakes);
   for (int vm = 0; vm < 24; ++vm) {
     REQUIRE_MESSAGE(create(world, "new" + std::to_string(vm)), vm);
     run_safely(world, never, 30s);
   }
-  const auto boots = [](const Change& one) { return one.from == "asleep" && one.to == "waking"; };
-  CHECK(std::ranges::count_if(world.changes(), boots) <= 3);  // three small hosts hold 24 VMs
+  CHECK(asleep(world) >= 3);  // seven hosts hold all 54 VMs and the next burst
 }
 
 TEST_CASE("cloud: after a new VM has found no host, a spare wakes for its next try") {
@@ -435,7 +436,7 @@ TEST_CASE("cloud: a woken host that does not report stays awake, and the VM take
 }
 
 TEST_CASE("cloud: a broken postcopy is resumed through libvirt") {
-  World world = spread_world();
+  World world = spread_world(by_postcopy(cloud_of(3)));
   REQUIRE(world.run_until([&] { return !world.migrations().empty(); }));
   const ports::MigrateCall call = world.migrations().front().call;
   world.break_postcopy(call.vm == vm_id("a") ? "a" : "b");

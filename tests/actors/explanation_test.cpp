@@ -54,7 +54,7 @@ TEST_CASE("explanation: a VM: each host, and what it lacks") {
 }
 
 TEST_CASE("explanation: a VM whose migration broke: what happened, and no other hosts") {
-  World world = quiet_world();
+  World world = quiet_world(by_postcopy(pool_of(1, 2)));
   world.load("a", 900);
   world.break_postcopy("a");
   REQUIRE(world.run_until([&] { return world.vm_state("a") == VmState::stranded; }, 2min));

@@ -273,7 +273,7 @@ void World::stop(Name vm) {
 }
 
 void World::move(Name vm, Name to, MigrationMode mode) {
-  models().migrator().begin(vm_at(vm), host_at(place(vm)), host_at(to), mode, [](const auto&) {});
+  models().migrator().begin(vm_at(vm), host_at(place(vm)), host_at(to), {mode}, [](const auto&) {});
   REQUIRE(migrating(vm));
 }
 

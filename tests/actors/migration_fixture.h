@@ -23,8 +23,13 @@ inline const reactor::Error kBroken{reactor::Errc::outcome_unknown, "client sock
 inline const std::vector<MigrationEffect> kPolls{MigrationEffect::poll_source,
                                                  MigrationEffect::poll_target};
 
-inline MigrationPlan plan() {
-  return {.id = {"m1"}, .vm = vm_id("v"), .source = {"wh1"}, .target = {"s1"}, .memory = {2097152}};
+inline MigrationPlan plan(ports::MigrationMode mode = ports::MigrationMode::postcopy) {
+  return {.id = {"m1"},
+          .vm = vm_id("v"),
+          .source = {"wh1"},
+          .target = {"s1"},
+          .method = {mode},
+          .memory = {2097152}};
 }
 
 /// A migration and the time it lives in.

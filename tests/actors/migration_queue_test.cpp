@@ -9,7 +9,7 @@ namespace {
 
 /// Each of `count` VMs is told to move to a host of its own. They come from `sources` hosts.
 World all_move(int count, int sources, std::optional<std::int64_t> limit) {
-  Settings settings = pool_of(sources + count, 0);
+  Settings settings = by_postcopy(pool_of(sources + count, 0));
   settings.migration.max_parallel = limit;
   settings.migration.status_timeout = 1s;
   settings.ticket_timeout = 3s;
@@ -41,10 +41,10 @@ TEST_CASE("migration queue: VMs wait in order, for longer than a ticket lasts, a
   world.check_replays();
 }
 
-TEST_CASE("migration queue: the default grows with the pool, and one host cannot take all slots") {
-  CHECK(all_move(9, 5, std::nullopt).migrations().size() == 8);
+TEST_CASE("migration queue: the default grows with the pool, and copies take turns on a link") {
   CHECK(all_move(10, 10, std::nullopt).migrations().size() == 10);
-  CHECK(all_move(9, 1, std::nullopt).migrations().size() == 6);
+  CHECK(all_move(18, 18, std::nullopt).migrations().size() == 18);
+  CHECK(all_move(9, 5, std::nullopt).migrations().size() == 5);
 }
 
 TEST_CASE("migration queue: a broken postcopy is resumed while all slots are taken") {

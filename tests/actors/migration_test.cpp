@@ -206,48 +206,6 @@ TEST_CASE("migration: phases that went by unheard are found by a look") {
   CHECK(life.phase() == resumed);
 }
 
-TEST_CASE("migration: precopy too long: aborted, and again; what comes of it is looked at") {
-  MigrationFixture life = copying_one();
-  life.migration = Migration{[] {
-    MigrationPlan precopy = plan();
-    precopy.mode = ports::MigrationMode::precopy;
-    return precopy;
-  }()};
-  life.on(Begin{});
-  life.on(DefinitionSaved{});
-  CHECK(life.after(1'599'999ms, Tick{}).effects.empty());
-  CHECK(life.after(1ms, Tick{}).effects == std::vector{MigrationEffect::abort});
-  CHECK(life.after(9'999ms, Tick{}).effects.empty());
-  CHECK(life.after(1ms, Tick{}).effects == std::vector{MigrationEffect::abort});  // it may be lost
-  life.on(CallEnded{kBroken});
-  life.look(DomainState::running, DomainState::absent);
-  CHECK(life.phase() == failed);
-  CHECK(life.migration.reason().detail.find("precopy did not end within ") != std::string::npos);
-}
-
-TEST_CASE(
-    "migration: precopy too long, a postcopy then: switched, asked for until it has, told once") {
-  MigrationFixture life;
-  life.migration = Migration{[] {
-    MigrationPlan precopy = plan();
-    precopy.mode = ports::MigrationMode::precopy_then_postcopy;
-    return precopy;
-  }()};
-  life.on(Begin{});
-  life.on(DefinitionSaved{});
-  const auto first = life.after(1'600s, Tick{}), again = life.after(10s, Tick{});
-  CHECK(first.effects == std::vector{MigrationEffect::switch_over});
-  REQUIRE(first.changes.size() == 1);
-  CHECK(first.changes.front().reason.code == ReasonCode::switched_at_limit);
-  CHECK(again.effects == std::vector{MigrationEffect::switch_over});
-  CHECK(again.changes.empty());
-  life.on(EventReceived{kSource, DomainEvent::suspended_postcopy});
-  CHECK(life.phase() == switched);
-  CHECK(life.after(20s, Tick{}).effects.empty());
-  life.on(EventReceived{kTarget, DomainEvent::resumed_postcopy});
-  CHECK(life.after(1h, Tick{}).effects.empty());
-}
-
 TEST_CASE("migration: postcopy: if the switch does not come, the tail says so once") {
   MigrationFixture life = copying_one();
   CHECK(life.after(59s, Tick{}).changes.empty());
@@ -291,8 +249,9 @@ TEST_CASE("migration: adopted: begins in doubt and finds out where it stands") {
 
 TEST_CASE("migration: adopted: switched, and its target does not answer: not aborted") {
   MigrationFixture life;
-  life.settings.precopy_timeout_per_gib = 5s;
-  life.migration = Migration::adopted(plan(), Found::under_way, life.now);
+  life.settings.status_timeout = 5s;
+  life.migration =
+      Migration::adopted(plan(ports::MigrationMode::precopy), Found::under_way, life.now);
   life.on(Polled{kSource, DomainState::paused_postcopy, true});
   for (int i = 0; i < 100; ++i) {
     const auto effects = life.after(1s, Tick{}).effects;
@@ -337,11 +296,10 @@ TEST_CASE("migration: QEMU hangs in the switch, and libvirt says nothing: an ope
   CHECK(life.migration.reason().code == ReasonCode::migration_hangs);
 }
 
-TEST_CASE("migration: adopted: where postcopies are the rule it is switched, tried for a while") {
+TEST_CASE("migration: adopted: a postcopy is switched, tried for a while") {
   for (const auto mode : {ports::MigrationMode::postcopy, ports::MigrationMode::precopy}) {
     MigrationFixture life;
-    life.settings.mode = mode;
-    life.migration = Migration::adopted(plan(), Found::under_way, life.now);
+    life.migration = Migration::adopted(plan(mode), Found::under_way, life.now);
     std::ptrdiff_t switches = 0;
     for (int i = 0; i < 100; ++i) {
       life.after(1s, Tick{});
@@ -356,8 +314,8 @@ TEST_CASE("migration: adopted: where postcopies are the rule it is switched, tri
 TEST_CASE(
     "migration: adopted precopy: if the VM stops, the driver is asked at once who paused it") {
   MigrationFixture life;
-  life.settings.mode = ports::MigrationMode::precopy;
-  life.migration = Migration::adopted(plan(), Found::under_way, life.now);
+  life.migration =
+      Migration::adopted(plan(ports::MigrationMode::precopy), Found::under_way, life.now);
   life.on(Tick{});
   life.on(EventReceived{kSource, DomainEvent::suspended_migrating});
   CHECK(life.on(Tick{}).effects == kPolls);
@@ -377,13 +335,6 @@ TEST_CASE("migration: adopted: it had broken already: not switched once more, st
   CHECK(life.phase() == resumed);
   life.after(60s, Tick{});
   CHECK(life.phase() == stranded);
-}
-
-TEST_CASE("migration: adopted: one that can't be switched has the limit of a precopy") {
-  MigrationFixture life;
-  life.migration = Migration::adopted(plan(), Found::under_way, life.now);
-  const auto effects = life.after(life.settings.precopy_timeout_per_gib * 2, Tick{}).effects;
-  CHECK(std::ranges::count(effects, MigrationEffect::abort) == 1);
 }
 
 TEST_CASE("migration: over: nothing changes it any more") {
@@ -419,7 +370,10 @@ DomainEvent any_domain_event(Dice& dice, bool shuts_down) {
 
 MigrationEvent any_event(Dice& dice, bool shuts_down) {
   const End end = dice.one_in(2) ? kSource : kTarget;
-  switch (dice.roll(11)) {
+  switch (dice.roll(12)) {
+    case 10:
+      return Progressed{
+          {{dice.roll(9), {dice.roll(9'000'000)}, {dice.roll(900'000)}, {dice.roll(900'000)}}}};
     case 0:
       return DefinitionSaved{dice.one_in(9) ? std::optional{std::string{"no"}} : std::nullopt};
     case 1: return dice.one_in(5) ? MigrationEvent{CallEnded{any_error(dice)}} : Tick{};
@@ -444,10 +398,9 @@ MigrationEvent any_event(Dice& dice, bool shuts_down) {
 MigrationFixture any_life(Dice& dice) {
   MigrationFixture life;
   MigrationPlan any = plan();
-  any.mode = static_cast<ports::MigrationMode>(dice.roll(4));
+  any.method.mode = static_cast<ports::MigrationMode>(dice.roll(3));
   life.settings.on_lost = static_cast<OnLost>(dice.roll(2));
   life.settings.resume_tries = 2;
-  life.settings.precopy_timeout_per_gib = 1min;
   life.migration = dice.one_in(5) ? Migration::adopted(any, Found::under_way, life.now)
                                   : Migration{std::move(any)};
   if (!life.migration.over()) life.on(Begin{});

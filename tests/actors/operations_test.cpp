@@ -1,4 +1,5 @@
 // The controller says what a command waits for, and when it is done.
+#include "actors/views/status.h"
 #include "tests/actors/pools.h"
 #include "tests/actors/requests.h"
 
@@ -10,8 +11,9 @@ namespace {
 using Texts = std::vector<std::string>;
 
 /// `a` runs on h1, and h2 sleeps.
-World one_vm() {
+World one_vm(ports::MigrationMode mode = ports::MigrationMode::automatic) {
   Settings settings;
+  settings.migration.mode = mode;
   settings.power.wake_test = WakeTestMode::off;
   for (const char* name : {"h1", "h2"})
     settings.hosts.push_back({.name = {name}, .wake_methods = {"wol"}});
@@ -32,7 +34,7 @@ const api::Maintenance kEmptyH1{{}, {HostId{"h1"}}};
 }  // namespace
 
 TEST_CASE("migrate: done when the VM runs on its target, and failed if it ends on the way") {
-  World world = one_vm();
+  World world = one_vm(ports::MigrationMode::postcopy);
   Client client{world, api::Migrate{{}, "a"}};
   run_until_postcopy(world);
   CHECK_FALSE(client.ends_within(1s));
@@ -46,6 +48,37 @@ TEST_CASE("migrate: done when the VM runs on its target, and failed if it ends o
     REQUIRE(client.ends_within(5min));
     CHECK(client.last.error == "the VM no longer runs");
   }
+}
+
+TEST_CASE("migrate --cancel: the VM stays, whether it waits or is being copied") {
+  World world = one_vm();
+  CHECK_FALSE(requests::decide(world, api::CancelMigration{{}, "a"}).ok());
+  Client move{world, api::Migrate{{}, "a"}};
+  SUBCASE("it waits for its target") {
+    REQUIRE(world.vm_state("a") == VmState::waiting);
+  }
+  SUBCASE("it is being copied") {
+    run_until_postcopy(world);
+    const auto copy = migrations_of(world.now(), world.pool()).at(0).precopy.value();
+    CHECK(copy.pass == 1);
+    CHECK(std::chrono::abs(copy.ends_in.value() - 17s) <= 2s);
+  }
+  Client cancel{world, api::CancelMigration{{}, "a"}};
+  REQUIRE(cancel.ends_within(5s));
+  CHECK_FALSE(cancel.last.error);
+  REQUIRE(move.ends_within(1s));
+  CHECK(move.last.error == "the VM has not moved to h2");
+  world.run(2min);
+  CHECK(world.place("a") == "h1");
+  world.check_replays();
+}
+
+TEST_CASE("migrate --cancel: refused during a postcopy") {
+  World world = one_vm(ports::MigrationMode::postcopy);
+  const Client move{world, api::Migrate{{}, "a"}};
+  run_until_postcopy(world);
+  CHECK_FALSE(requests::decide(world, api::CancelMigration{{}, "a"}).ok());
+  CHECK(world.acts(ports::DomainAct::abort) == 0);
 }
 
 TEST_CASE("stop: done when the VM is off, and failed if its host falls silent") {
@@ -63,7 +96,7 @@ TEST_CASE("stop: done when the VM is off, and failed if its host falls silent") 
 }
 
 TEST_CASE("maintenance: names the VM that it waits for, and fails if that VM ends on the way") {
-  World world = one_vm();
+  World world = one_vm(ports::MigrationMode::postcopy);
   Client client{world, kEmptyH1};
   run_until_postcopy(world);
   REQUIRE_FALSE(client.ends_within(1s));

@@ -445,6 +445,7 @@ TEST_CASE("pack: a forecast does not make an overload wait for a boot") {
 
 TEST_CASE("pack: the VMs of a drain leave the queue of a host that an overload needs") {
   Bench bench = full_host();
+  bench.pool.settings.tickets = 1;
   bench.add(kSecond);
   bench.add(kThird);
   bench.vm("c", kSecond, 10);

@@ -24,6 +24,12 @@ inline actors::Settings paper_pool_of(int warehouses, int servers) {
   return out;
 }
 
+/// The same pool, but each migration switches at once.
+inline actors::Settings by_postcopy(actors::Settings settings) {
+  settings.migration.mode = actors::ports::MigrationMode::postcopy;
+  return settings;
+}
+
 /// Adds `a` and the small `b`. `pack` would end an overload by moving `b`, so a label keeps it
 /// here.
 inline void add_pair(World& world, std::int64_t mcores_of_a = 100, World::Name host = "wh1") {

@@ -221,6 +221,30 @@ TEST_CASE("preflight: precopy: old versions and userfaultfd are no obstacle") {
   CHECK(examine(pair.move()).empty());
 }
 
+TEST_CASE("preflight: without KVM, QEMU before 10 gets a postcopy, or no migration") {
+  Pair pair;
+  pair.mode = MigrationMode::automatic;
+  CHECK(safe_mode(pair.move()) == MigrationMode::automatic);
+  pair.vm.virt = pair.target.guests[0].virt = "qemu";
+  CHECK(safe_mode(pair.move()) == MigrationMode::postcopy);
+  pair.mode = MigrationMode::precopy;
+  CHECK(obstacle(pair.move()).value().what.find("corrupts a guest") != std::string::npos);
+  pair.target.qemu_version = pair.source.qemu_version = 10'000'002;
+  CHECK_FALSE(obstacle(pair.move()));
+}
+
+TEST_CASE("preflight: streams need equal QEMUs, and 10.1 if the migration may switch") {
+  Pair pair;
+  CHECK(allows_streams(pair.move(), MigrationMode::precopy));
+  pair.target.qemu_version = 10'000'002;
+  CHECK_FALSE(allows_streams(pair.move(), MigrationMode::precopy));
+  pair.source.qemu_version = 10'000'002;
+  CHECK_FALSE(allows_streams(pair.move(), MigrationMode::automatic));
+  pair.target.qemu_version = pair.source.qemu_version = 10'001'000;
+  CHECK(allows_streams(pair.move(), MigrationMode::automatic));
+  CHECK_FALSE(allows_streams(pair.move(), MigrationMode::postcopy));
+}
+
 TEST_CASE("preflight: its own definition at the target: libvirt renews it") {
   Pair pair;
   pair.target.defined = {{vm_id("web1"), "web1"}};

@@ -11,13 +11,15 @@ using namespace actors;
 
 namespace {
 
-void save_migration(World& world, const std::string& from, const std::string& to) {
+void save_migration(World& world, const std::string& from, const std::string& to,
+                    ports::MigrationMode mode = ports::MigrationMode::postcopy) {
   world.models().store().apply(tables::save_migration({.vm = vm_id("a"),
                                                        .name = "a",
                                                        .vcpus = 1,
                                                        .max_memory = {1 << 20},
                                                        .source = {from},
-                                                       .target = {to}},
+                                                       .target = {to},
+                                                       .method = {mode}},
                                                       ""));
 }
 
@@ -29,7 +31,7 @@ World met_under_way(const std::string& from, const std::string& to, Phase phase,
   world.add("a", from, 300);
   world.add("b", "wh1", 80);
   using enum ports::MigrationMode;
-  world.move("a", to, phase == Phase::copying ? precopy_then_postcopy : postcopy);
+  world.move("a", to, phase == Phase::copying ? automatic : postcopy);
   world.run_without_controller(phase == Phase::resumed ? 1s : 100ms);
   return world;
 }
@@ -37,7 +39,7 @@ World met_under_way(const std::string& from, const std::string& to, Phase phase,
 /// An earlier controller began a precopy of `a`, which takes an hour.
 World met_copying(const Settings& settings) {
   World world{settings, 1h};
-  save_migration(world, "wh1", "s1");
+  save_migration(world, "wh1", "s1", ports::MigrationMode::precopy);
   world.add("a", "wh1", 300);
   world.move("a", "s1");
   world.run_without_controller(1s);
@@ -57,7 +59,7 @@ TEST_CASE(
     REQUIRE(world.run_until([&] { return record(world) != nullptr; }, 2s));
     CHECK(world.vm_state("a") == VmState::moving);
     CHECK(to_json(status_of(world.now(), world.reconciler()))["migrations"][0]["mode"] ==
-          "unknown");
+          "postcopy");
     if (phase == Phase::copying)
       REQUIRE(world.models().migrator().switch_over(world.vm_at("a")).ok());
     REQUIRE(world.run_until([&] { return record(world)->phase() == Phase::resumed; }, 5s));
@@ -132,8 +134,9 @@ TEST_CASE("reconciler: dry run: one found under way that never ends is not abort
   for (const bool dry : {false, true}) {
     Settings settings = pool_of(1, 1);
     settings.dry_run = dry;
-    settings.migration.precopy_timeout_per_gib = 1s;
+    settings.migration.status_timeout = 20s;
     World world = met_copying(settings);
+    world.fail("s1", FaultKind::migration_stalled);
     world.run(1min);
     CHECK((record(world) && record(world)->phase() == Phase::copying) == dry);
     CHECK((world.acts(ports::DomainAct::abort) == 0) == dry);
@@ -142,8 +145,9 @@ TEST_CASE("reconciler: dry run: one found under way that never ends is not abort
 
 TEST_CASE("reconciler: somebody else's migration, found under way, is never given up by nemuri") {
   Settings settings = pool_of(1, 1);
-  settings.migration.precopy_timeout_per_gib = 1s;
+  settings.migration.status_timeout = 20s;
   World world = met_copying(settings);
+  world.fail("s1", FaultKind::migration_stalled);
   world.models().store().apply(tables::drop_migration(vm_id("a")));
   world.run(1min);
   CHECK(world.acts(ports::DomainAct::abort) == 0);

@@ -38,7 +38,8 @@ inline ports::SavedMigration move_of(SavedStage stage) {
           .max_memory = {1 << 20},
           .source = kSource,
           .target = kTarget,
-          .stage = stage};
+          .stage = stage,
+          .method = {ports::MigrationMode::postcopy}};
 }
 
 /// A reconciler that starts; its hosts, and what is on them, answer by themselves.

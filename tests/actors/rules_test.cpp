@@ -90,7 +90,7 @@ TEST_CASE("rules: broken by a VM that nemuri must not move: said") {
 TEST_CASE("rules: no postcopy; by the label of a VM's definition, or its UUID") {
   Bench bench = pool_with({.vms = {"careful"}, .postcopy = false});
   Pool& pool = bench.pool;
-  CHECK(pool.mode_of(vm_id("web")) == ports::MigrationMode::postcopy);
+  CHECK(pool.mode_of(vm_id("web")) == ports::MigrationMode::automatic);
   bench.label("web", "careful");
   CHECK(pool.mode_of(vm_id("web")) == ports::MigrationMode::precopy);
   bench.rule({.vms = {vm_id("db1").text()}, .postcopy = false});

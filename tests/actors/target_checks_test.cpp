@@ -87,7 +87,7 @@ TEST_CASE("target check: precopy only towards the host that cannot resume a post
   make_active(world);
   world.load("a", 10);
   REQUIRE(world.run_until([&] { return world.parked("a"); }));
-  CHECK(world.migrations().at(0).call.mode == ports::MigrationMode::precopy);
-  CHECK(world.migrations().at(1).call.mode == ports::MigrationMode::postcopy);
+  CHECK(world.migrations().at(0).call.method.mode == ports::MigrationMode::precopy);
+  CHECK(world.migrations().at(1).call.method.mode == ports::MigrationMode::automatic);
   CHECK(world.count("a", ReasonCode::by_precopy) == 1);
 }

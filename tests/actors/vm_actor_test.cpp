@@ -20,8 +20,8 @@ namespace {
 const HostId kHome{"h1"}, kOther{"h2"}, kThird{"h3"};
 const Reason kWhy{.code = ReasonCode::host_overloaded, .values = {95, 10'000, 90, 800}};
 const Reason kUnmovable{.code = ReasonCode::unmovable, .detail = "has a host device"};
-const StayTerms kAny{.hold = 20s};                          ///< a VM never asks to leave
-const StayTerms kBusy{.hold = 20s, .leave_below_pct = 50};  ///< for VMs that need much
+const StayTerms kAny{.hold = 20s};                                ///< a VM never asks to leave
+const StayTerms kBusy{.hold = 20s, .returns = ReturnRule::asks};  ///< for VMs that need much
 
 /// A VM actor and the time it lives in.
 struct VmFixture {

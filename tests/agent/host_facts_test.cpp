@@ -57,6 +57,18 @@ TEST_CASE("host facts: this kernel has userfaultfd") {
   CHECK(read_host_facts({}).userfaultfd != Userfaultfd::none);
 }
 
+TEST_CASE("link: a bridge has the speed of a card in its bond, not that of a VM's port") {
+  const FakeKernel kernel;
+  for (const char* file : {"br0/lower_bond0", "br0/lower_vnet0", "bond0/lower_eth0",
+                           "bond0/lower_eth1", "eth0/device", "eth1/device"})
+    kernel.write(std::string{"class/net/"} + file, "");
+  kernel.write("class/net/vnet0/speed", "10000\n");
+  kernel.write("class/net/eth0/speed", "-1\n");
+  kernel.write("class/net/eth1/speed", "1000\n");
+  CHECK(link_mbit(kernel.sys(), "br0") == 1'000);
+  CHECK_FALSE(link_mbit(kernel.sys(), "vnet0"));
+}
+
 TEST_CASE("duties: services and kernel modules that other machines need; clients are none") {
   const FakeKernel kernel;
   AgentSettings settings;

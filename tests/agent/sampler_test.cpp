@@ -60,24 +60,22 @@ TEST_CASE("sampler: two readings: what was used in between, in thousandths of a 
   CHECK(find(*sample, kWeb)->vcpus == 2);
 }
 
-TEST_CASE("sampler: CPU that a VM waits for: 0 if libvirt does not say, or was late") {
+TEST_CASE("sampler: the CPU that a VM waits for comes from its process, also if libvirt is late") {
   Sampler sampler;
   std::int64_t t_ms = 0;
-  const auto waits = [&](std::optional<std::int64_t> cpu_wait_us, bool late = false) {
-    DomainCounters web = domain(kWeb, t_ms);
-    web.cpu_wait_us = cpu_wait_us;
+  const auto waits = [&](std::int64_t wait_us, bool late = false, std::int64_t started = 77) {
+    const DomainCounters web = domain(kWeb, t_ms);
     Reading next = reading(t_ms += 1'000, 0, late ? std::nullopt : std::optional{DomainList{web}});
-    next.processes[kWeb] = {77, t_ms};
+    next.processes[kWeb] = {started, t_ms, wait_us};
     const auto sample = sampler.take(next);
     return sample ? find(*sample, kWeb)->use.cpu_wait.count : -1;
   };
   CHECK(waits(5'000'000) == -1);
   CHECK(waits(5'300'000) == 300);
-  CHECK(waits({}) == 0);
-  CHECK(waits(6'000'000) == 0);
-  CHECK(waits(6'000'000, true) == 0);
-  CHECK(waits(9'000'000) == 0);  // of two seconds
-  CHECK(waits(9'100'000) == 100);
+  CHECK(waits(6'000'000, true) == 700);
+  CHECK(waits(6'100'000) == 100);
+  CHECK(waits(90'000'000) == 2'000);  // it has two vCPUs
+  CHECK(waits(91'000'000, false, 78) == 0);
 }
 
 TEST_CASE("sampler: a VM that is new: left out of its first second, so no burst of its arrival") {

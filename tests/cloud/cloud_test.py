@@ -20,7 +20,7 @@ LONG, BURST_TAKES = 420, 300  # s
 
 
 class Cloud(PoolTest):
-    hosts, guests, host_options = 3, [], ("--cloud",)
+    hosts, guests, host_options = 3, [], ("--cloud", "--qemu-10")
 
     @classmethod
     def setUpClass(cls):
@@ -40,7 +40,7 @@ class Cloud(PoolTest):
     def settings(cls, awake=0, cloud="lab", **migration):
         return {"hosts": cls.lab.equal_hosts(awake), "window": "10s", "hold": {"default": "10s"},
                 "host": {"unreachable_after": "10s"},
-                "migration": {"status_timeout": "15s", "resume_wait": "1s", "half_open_timeout": "5s", **migration},
+                "migration": {"mode": "postcopy", "status_timeout": "15s", "resume_wait": "1s", "half_open_timeout": "5s", **migration},
                 "openstack": {"cloud": cloud, "clouds_file": f"{cls.lab.folder}/cloud/clouds.yaml", "postcopy": True}}
 
     @classmethod
@@ -187,26 +187,25 @@ class Cloud(PoolTest):
         self.delete("failed")
         self.boot("d", host)
 
-    def test_09_a_precopy_is_aborted_at_its_limit_and_the_next_one_ends(self):
+    def test_09_a_copy_can_be_cancelled_and_the_next_one_ends(self):
         uuid = self.servers["d"]
         # Nova calls an aborted migration `failed` if its poll misses the moment in which libvirt shows the abort.
-        for limit, ends_as in (("80s", ("cancelled", "failed")), ("1h", ("completed",))):
-            self.restart_controller(awake=3, mode="precopy", precopy_timeout_per_gib=limit)
+        for cancels, ends_as in ((True, ("cancelled", "failed")), (False, ("completed",))):
+            self.restart_controller(awake=3, mode="auto")
             self.said(-1, actor="vm", name=self.admin.server(uuid)["OS-EXT-SRV-ATTR:instance_name"], to="running")
             self.said(-1, actor="host", text="new disks")  # so nemuri has read the cloud
             source, before = self.home("d"), self.records(uuid)
-            with subprocess.Popen([NEMURI, "migrate", uuid, "--socket", self.controller.socket]) as command:
-                try:
-                    self.said(-1, actor="migration", vm=uuid, to="copying")
-                    status = self.soon(lambda: self.last_end(uuid, source, before, speed_up=limit == "1h"), "Nova closes its record")
-                    self.report(f"limit {limit}: Nova calls it {status}")
-                    self.assertIn(status, ends_as)
-                finally:
-                    command.kill()
+            self.controller.command("migrate", "--no-wait", uuid)
+            self.soon(lambda: any(one.get("precopy") for one in self.controller.status()["migrations"]), "the status shows a pass")
+            if cancels:
+                self.controller.command("migrate", "--cancel", uuid)
+            status = self.soon(lambda: self.last_end(uuid, source, before, speed_up=not cancels), "Nova closes its record")
+            self.report(f"Nova calls it {status}")
+            self.assertIn(status, ends_as)
             self.soon(lambda: self.admin.server(uuid)["status"] == "ACTIVE", "Nova has finished")
-            self.assertEqual(self.home("d") == source, status != "completed")
+            self.assertEqual(self.home("d") == source, cancels)
             self.assertEqual(self.tail.find(text="the cloud has not completed"), [])
-        self.delete(self.servers.pop("d"))  # an emulated guest may lose memory in a precopy
+        self.delete(self.servers.pop("d"))
 
     def records(self, uuid):
         return {one["id"]: one["status"] for one in self.admin("GET", "compute", f"/os-migrations?instance_uuid={uuid}")["migrations"]}

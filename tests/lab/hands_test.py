@@ -162,6 +162,10 @@ class Places(ByHand):
         self.assertEqual(self.seen()["host"], "h3")
         self.controller.command("migrate", "vm0", "h1")
 
+
+class AfterAFailedCopy(ByHand):
+    host_options = ("--qemu-10",)
+
     # Redis still lists nemuri's migration to h2 when the next controller finds the owner's migration to h3.
     def test_somebody_migrates_it_after_ours_failed_unnoticed(self):
         awake = {"power": {"never_sleep": self.lab.names}}
@@ -372,6 +376,7 @@ class Ends(ByHand):
 
 class AtWork(ByHand):
     """A VM that its owner paused, or is at work on, is left as it is."""
+    host_options = ("--qemu-10",)  # so it is copied first
 
     def begin_slow_precopy(self):
         self.run_awake({"migration": {"mode": "precopy"}})

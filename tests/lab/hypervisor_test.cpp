@@ -119,7 +119,7 @@ struct Pool {
     return {.vm = vm,
             .source = source,
             .target = target,
-            .mode = mode,
+            .method = {mode},
             .target_uri = uris[target],
             .migration_address = ""};
   }
@@ -200,11 +200,8 @@ TEST_CASE("hypervisor: postcopy: switched at once, told by the events of both ho
   MESSAGE("bytes ", cost.bytes, ", page requests ", cost.page_requests, ", passes ", cost.passes);
 
   pool.heard.all.clear();
-  const auto back = pool.migrate(pool.call(vm, kH2, kH1, MigrationMode::postcopy_after_precopy));
+  const auto back = pool.migrate(pool.call(vm, kH2, kH1, MigrationMode::postcopy));
   REQUIRE_MESSAGE(back.ok(), back.error().detail);
-  CHECK(pool.world.until([&] { return pool.heard.costs.size() == 2; }));
-  CHECK(pool.heard.costs[1].passes >= 2);
-  MESSAGE("after one pass: ", print(pool.domain_event(kH2)), "passes ", pool.heard.costs[1].passes);
   CHECK(pool.look(kH1, vm).state == DomainState::running_migrated);
 }
 
@@ -220,11 +217,18 @@ TEST_CASE("hypervisor: precopy that cannot converge: goes on until it is aborted
   CHECK(pool.look(kH1, vm).job == actors::ports::Job::migration);
   CHECK(pool.look(kH2, vm).state == DomainState::paused_migrating);
   CHECK(pool.look(kH2, vm).job == actors::ports::Job::migration);
+  const auto progress = [&] {
+    return *pool.world.answer<actors::ports::MigrationProgress>(
+        [&](auto done) { pool.hypervisor->read_progress(kH1, vm, done); });
+  };
+  CHECK(progress().value().pass >= 1);
+  CHECK(progress().value().sent > actors::Kib{10 << 10});
   const auto aborted = pool.world.answer<Unit>(
       [&](auto done) { pool.hypervisor->act({kH1, vm, actors::ports::DomainAct::abort}, done); });
   REQUIRE(aborted);
   CHECK_MESSAGE(aborted->ok(), aborted->error().detail);
   REQUIRE(pool.world.until([&] { return ended.has_value(); }));
+  CHECK(progress().error().code == Errc::refused);
   CHECK(ended->error().code == Errc::outcome_unknown);
   MESSAGE(ended->error().detail);
   CHECK(pool.world.until([&] { return pool.heard.has(kH2, DomainEvent::stopped_failed); }));

@@ -117,6 +117,11 @@ class Lab(RunningLab):
         words = (word.split("=") for word in self(order, vm).split())
         return {key: int(value) if value.isdigit() else value for key, value in words}
 
+    def huge_mib(self, host, vm):
+        """The memory of the VM's QEMU that is in transparent huge pages."""
+        rollup = self("in", host, "sh", "-c", f"cat /proc/$(cat /run/libvirt/qemu/{vm}.pid)/smaps_rollup")
+        return int(rollup.split("AnonHugePages:")[1].split()[0]) >> 10
+
     def calm_down(self):
         """Agents keep their samples until a controller starts. Waits until its first window has no earlier work."""
         time.sleep(max(0, self.worked_at + WINDOW_S + 1 - time.monotonic()))

@@ -35,7 +35,7 @@ class ThinPath(PoolTest):
     def one_leaves(self):
         heal, mark = self.slow_link("h1", LINK_MBIT), self.overload()
         leaves = self.wait(actor="vm", to="waiting", after=mark)
-        self.assertRegex(leaves["text"], r"h1 is overloaded: \d+ % for 4\.0 s \(limit 80 %\)")
+        self.assertRegex(leaves["text"], r"h1 is overloaded: (its VMs wait for|\d+ % for 4\.0 s \(limit 80 %\))")
         self.wait(actor="host", name="h2", to="waking", after=mark)
         call = self.wait(actor="migration", name=leaves["name"], to="copying", after=mark)
         if USES_POSTCOPY:

@@ -13,6 +13,8 @@ EMPTY_VM = """<domain type='qemu'><name>empty</name><memory unit='MiB'>32</memor
 
 
 class Twice(PoolTest):
+    host_options = ("--qemu-10",)
+
     def test_precopy_is_found_and_parted(self):
         copying = self.target_hangs("precopy", self.is_copied)
         twice = self.wait(actor="migration", name="vm0", to="stranded", after=copying)

@@ -21,7 +21,7 @@ struct Moving : Recorded {
     return replies["/os-migrations"];
   }
   reactor::Unit migrate(MigrationMode mode = MigrationMode::postcopy) {
-    return live_migrate(api, {server("web1"), {"h1"}, {"h3"}, mode, 0, 0, "", ""});
+    return live_migrate(api, {server("web1"), {"h1"}, {"h3"}, {mode}, 0, 0, "", ""});
   }
   Error failure() {
     return error_of([this] { return migrate(); });
@@ -113,7 +113,7 @@ TEST_CASE_FIXTURE(Moving, "nova: somebody else's migration is not forced") {
   play("migration_completed");
   const Error error = error_of([this] {
     return live_migrate(api,
-                        {server("web1"), {"h1"}, {"h2"}, MigrationMode::postcopy, 0, 0, "", ""});
+                        {server("web1"), {"h1"}, {"h2"}, {MigrationMode::postcopy}, 0, 0, "", ""});
   });
   CHECK(has(error.detail, "somebody else migrates the server to h3"));
   CHECK(forced() == 0);

@@ -155,7 +155,7 @@ TEST_CASE("stats: CPU that a VM waits for: newer agents may report more") {
   Fields fields = encode_stats(sample_of(3));
   const std::string without = "802 3 2097152 0 0 0 0";
   CHECK(fields[16].second == without + " 2");
-  for (const auto& [more, wait] : {std::pair{" 7", 7}, {" 7 8 9 new", 7}}) {
+  for (const auto& [more, wait] : {std::pair{" 7", 7}, {" 7 8 9 10 11 new", 7}}) {
     fields[16].second = without + more;
     CHECK(decode_stats(as_value(fields)).value().vms[2].use.cpu_wait == Mcores{wait});
   }

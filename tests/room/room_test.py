@@ -158,7 +158,7 @@ class Room(unittest.TestCase):
         on("srv1", quick_start(4))
         self.forget_controller()
         begun = self.said(actor="vm", name="vm1", text="leaves srv2, so that the host can sleep")
-        self.said(begun, actor="migration", name="vm1", to="complete")
+        self.assertEqual(self.said(begun, actor="migration", name="vm1", to="complete")["from"], "copying")
         self.runs_well_on("srv1")
         self.assertRegex(on("srv1", "cat /proc/$(cat /run/libvirt/qemu/vm1.pid)/attr/current"), r"^libvirt-\S+ \(enforce\)")
 
@@ -200,6 +200,13 @@ class Room(unittest.TestCase):
         self.said(name="srv2", to="awake")
         self.assertFalse({"down", "damaged"} & {alert for alert, _, _ in self.alerts()})
         self.assertIn("pool default: paused", on("srv1", "nemuri status"))
+
+    def test_9_an_overload_moves_it(self):
+        room("order", "srv1", "vm1", "load", "100", "1")
+        on("srv1", "echo 'capacity-cores = 0.3' >/etc/nemuri/agent.ini; systemctl restart nemuri-agent; nemuri pool resume")
+        begun = self.said(actor="vm", name="vm1", text="srv1 is overloaded")
+        self.said(begun, actor="migration", name="vm1", to="complete")
+        self.runs_well_on("srv2")
 
 
 if __name__ == "__main__":

@@ -166,23 +166,12 @@ TEST_CASE("breaks: C4, and the source crashes as the migration is resumed: lost"
   CHECK(tail.find("-> lost") != std::string::npos);
 }
 
-// Its memory takes 20 s over the network, and its limit is 4 s.
-TEST_CASE("breaks: a precopy that may be switched is, at its limit, and arrives") {
-  const std::string tail = tail_of("precopy_then_postcopy, precopy_timeout_per_gib: 2s",
-                                   "{kind: redis_gone, at: 100s, until: 101s}");
+TEST_CASE("breaks: a precopy that sends nothing is given up, also while Redis is gone") {
+  const std::string tail = tail_of("precopy",
+                                   "{kind: migration_stalled, host: wh, at: 15s, until: 100s}\n"
+                                   "  - {kind: redis_gone, at: 40s, until: 60s}");
   INFO(tail);
-  CHECK(tail.find("precopy did not end within 4.0 s: switched to postcopy") != std::string::npos);
-  CHECK(tail.find("switched -> resumed") != std::string::npos);
-  CHECK(tail.find("resumed -> complete") != std::string::npos);
-  CHECK(tail.find("BROKEN") == std::string::npos);
-}
-
-// The abort gets lost while the controller can't write its journal.
-TEST_CASE("breaks: a precopy at its limit while Redis is gone: given up once it is back") {
-  const std::string tail =
-      tail_of("precopy, precopy_timeout_per_gib: 2s", "{kind: redis_gone, at: 11s, until: 20s}");
-  INFO(tail);
-  CHECK(tail.find("precopy did not end within 4.0 s and was stopped") != std::string::npos);
+  CHECK(tail.find("no memory was sent for 30.0 s") != std::string::npos);
   CHECK(tail.find("copying -> failed") != std::string::npos);
 }
 

@@ -105,7 +105,7 @@ TEST_CASE("migrator: postcopy: events in libvirt's order, the call returns after
   Migrator migrator{loop, world, two_hosts().link};
   Listener listener{world};
   world.add(listener);
-  migrator.begin(0, 0, 1, actors::ports::MigrationMode::postcopy,
+  migrator.begin(0, 0, 1, {actors::ports::MigrationMode::postcopy},
                  [&](const auto& result) { listener.heard += result.ok() ? "done\n" : "error\n"; });
   loop.advance(Duration{10'000});
   CHECK(listener.heard ==
@@ -115,29 +115,13 @@ TEST_CASE("migrator: postcopy: events in libvirt's order, the call returns after
   CHECK(world.look(1, 0).state == actors::ports::DomainState::running_migrated);
 }
 
-TEST_CASE("migrator: postcopy: the VM is slowed by what is missing, less and less") {
-  reactor::VirtualLoop loop;
-  Scenario scenario = two_hosts();
-  scenario.link.bytes_s = 10 * 1'048'576;
-  scenario.link.background_pct = 50;
-  World world{loop, scenario};
-  Migrator migrator{loop, world, scenario.link};
-  migrator.begin(0, 0, 1, actors::ports::MigrationMode::postcopy, [](const auto&) {});
-  loop.advance(Duration{1'200});
-  CHECK(world.domain(1, 0)->rate == 320'000);
-  loop.advance(Duration{10'000});
-  CHECK(world.domain(1, 0)->rate == 360'000);
-  loop.advance(Duration{10'000});
-  CHECK(world.domain(1, 0)->rate == 400'000);
-}
-
 TEST_CASE("migrator: precopy: the target runs before the source's copy is gone") {
   reactor::VirtualLoop loop;
   World world{loop, two_hosts()};
   Migrator migrator{loop, world, two_hosts().link};
   Listener listener{world};
   world.add(listener);
-  migrator.begin(0, 0, 1, actors::ports::MigrationMode::precopy,
+  migrator.begin(0, 0, 1, {actors::ports::MigrationMode::precopy},
                  [&](const auto& result) { listener.heard += result.ok() ? "done\n" : "error\n"; });
   loop.advance(Duration{10'000});
   CHECK(
@@ -151,13 +135,13 @@ TEST_CASE("migrator: abort: the VM runs on at its source; after the switch it is
   Migrator migrator{loop, world, two_hosts().link};
   int ended = 0;
   const auto count = [&](const auto&) { ++ended; };
-  migrator.begin(0, 0, 1, actors::ports::MigrationMode::precopy, count);
+  migrator.begin(0, 0, 1, {actors::ports::MigrationMode::precopy}, count);
   loop.advance(Duration{1'100});
   CHECK(migrator.abort(0).ok());
   CHECK(ended == 1);
   CHECK(world.look(0, 0).state == actors::ports::DomainState::running);
   CHECK_FALSE(world.domain(1, 0));
-  migrator.begin(0, 0, 1, actors::ports::MigrationMode::postcopy, count);
+  migrator.begin(0, 0, 1, {actors::ports::MigrationMode::postcopy}, count);
   loop.advance(Duration{1'100});
   CHECK_FALSE(migrator.abort(0).ok());
 }
@@ -167,7 +151,7 @@ TEST_CASE("migrator: the VM does not run there: as with libvirt, the outcome is 
   World world{loop, two_hosts()};
   Migrator migrator{loop, world, two_hosts().link};
   std::optional<reactor::Errc> code;
-  migrator.begin(0, 1, 0, actors::ports::MigrationMode::postcopy,
+  migrator.begin(0, 1, 0, {actors::ports::MigrationMode::postcopy},
                  [&](const auto& result) { code = result.error().code; });
   CHECK(code == reactor::Errc::outcome_unknown);
 }

@@ -100,7 +100,7 @@ TEST_CASE("power: a migration: what it moves costs CPU, and so watts, at both en
     scenario.link.bytes_s = megabytes_s * 1'000'000;
     World world{loop, scenario};
     Migrator migrator{loop, world, scenario.link};
-    migrator.begin(0, 0, 1, actors::ports::MigrationMode::postcopy, [](const auto&) {});
+    migrator.begin(0, 0, 1, {actors::ports::MigrationMode::postcopy}, [](const auto&) {});
     loop.advance(Duration{2'000});
     CHECK(world.hosts()[0].milliwatts == world.hosts()[1].milliwatts);
     const std::int64_t now = world.hosts()[0].milliwatts;

@@ -74,15 +74,15 @@ TEST_CASE("sla: SLATAH: the share of the awake hosts' time in which VMs on one l
 TEST_CASE("sla: PDM: what a VM lacks while it migrates: stopped, then waiting for its pages") {
   Watched run;
   run.after(20);
-  run.migrator.begin(0, 0, 1, actors::ports::MigrationMode::postcopy, [](const auto&) {});
+  run.migrator.begin(0, 0, 1, {actors::ports::MigrationMode::postcopy}, [](const auto&) {});
   const RunSummary summary = run.after(40);
   REQUIRE(summary.migrations == 1);
   const double asked_s = 60 * 0.6 + 10 * 0.6;
   const double stopped_s = 0.2 * 0.6;
   const double lacked_s = *summary.pdm_pct / 100 * asked_s;
   CHECK(lacked_s > stopped_s);
-  // 10.7 s at 100 MB/s, half of it lacking at first, less and less of it: a quarter in the mean.
-  CHECK(lacked_s - stopped_s == doctest::Approx(10.7 * 0.6 / 4).epsilon(0.1));
+  // 10.7 s at 100 MB/s. With `page_faults: 50%`, it lacks half of the 73 % of migration_loss.h.
+  CHECK(lacked_s - stopped_s == doctest::Approx(10.7 * 0.6 * 0.73 / 2).epsilon(0.1));
   CHECK(*summary.slatah_pct == doctest::Approx(100 * 10 / 120.0));
 }
 

@@ -370,7 +370,7 @@ TEST_CASE("sim: wrong options: said with what would be right, and nothing is run
   };
   refused("missing.yaml", "cannot be read");
   refused("bad.yaml", "bad.yaml:2");
-  refused("small.yaml --migration warp", "postcopy_after_precopy");
+  refused("small.yaml --migration warp", "postcopy, auto");
   refused("small.yaml --policy none_such", "paper2011");
   refused("small.yaml --policy all --migration all", "needs one mode");
   for (const char* seeds : {"7", "5..1", "a..b", "1..", "-1..3", "1..99999999"})

@@ -146,6 +146,7 @@ bool Agent::set_uses(VmUses uses) {
 }
 
 void Agent::have_domains(const DomainList& domains) {
+  huge_pages_.take(domains);
   if (watch_.due(loop_.now(), domains)) look_at_inventory();
 }
 
@@ -154,6 +155,7 @@ void Agent::have_sample(HostSample sample) {
   sample.boot = info_.boot;
   sample.revision = info_.revision;
   balloons_.complete(sample);
+  dirty_meters_.complete(sample);
   if (sample.seq % actors::ports::kInfoEvery == 0) outbox_.put_info(write_info(keys_, info_));
   outbox_.put_sample(write_sample(keys_, sample));
   if (!info_.uses.empty() && sample.seq % kUsesEvery == 0) look_at_inventory();

@@ -15,6 +15,8 @@
 #include "tools/agent/balloons.h"
 #include "tools/agent/command_receiver.h"
 #include "tools/agent/controllers.h"
+#include "tools/agent/dirty_meters.h"
+#include "tools/agent/huge_pages.h"
 #include "tools/agent/inventory.h"
 #include "tools/agent/local_libvirt.h"
 #include "tools/agent/outbox.h"
@@ -86,6 +88,8 @@ class Agent {
   actors::agent::SuspendMachine suspend_;
   LocalLibvirt libvirt_;
   Balloons balloons_{loop_, settings_, libvirt_};
+  DirtyMeters dirty_meters_{loop_, libvirt_};
+  HugePages huge_pages_{loop_, settings_};
   Sleeper sleeper_;
   Outbox outbox_;
   Sampling sampling_;

@@ -19,22 +19,6 @@ namespace {
 constexpr std::string_view kPausedMark = "paused-";
 constexpr const char* kMaxPtesNone = "/kernel/mm/transparent_hugepage/khugepaged/max_ptes_none";
 
-// During most jobs, a change would wait for 30 s and then fail. libvirt allows a client only five
-// open calls.
-bool allows_changes(virDomainPtr domain) {
-  virDomainControlInfo control{};
-  if (virDomainGetControlInfo(domain, &control, 0) < 0 || control.state == VIR_DOMAIN_CONTROL_OK)
-    return true;
-  constexpr unsigned long long kMonitorHangsMs = 1'000;
-  if (control.state != VIR_DOMAIN_CONTROL_JOB && control.stateTime > kMonitorHangsMs) return false;
-  virTypedParameterPtr figures = nullptr;
-  int type = 0, count = 0, operation = 0;
-  if (virDomainGetJobStats(domain, &type, &figures, &count, 0) < 0) return false;
-  virTypedParamsGetInt(figures, count, VIR_DOMAIN_JOB_OPERATION, &operation);
-  virTypedParamsFree(figures, count);
-  return type == VIR_DOMAIN_JOB_NONE || operation == VIR_DOMAIN_JOB_OPERATION_BACKUP;
-}
-
 int call_libvirt(virDomainPtr domain, const MemoryAction& action) {
   using enum MemoryAction::Kind;
   int state = 0;
@@ -54,6 +38,22 @@ int call_libvirt(virDomainPtr domain, const MemoryAction& action) {
 }
 
 }  // namespace
+
+// During most jobs, a change would wait for 30 s and then fail. libvirt allows a client only five
+// open calls.
+bool allows_changes(virDomainPtr domain) {
+  virDomainControlInfo control{};
+  if (virDomainGetControlInfo(domain, &control, 0) < 0 || control.state == VIR_DOMAIN_CONTROL_OK)
+    return true;
+  constexpr unsigned long long kMonitorHangsMs = 1'000;
+  if (control.state != VIR_DOMAIN_CONTROL_JOB && control.stateTime > kMonitorHangsMs) return false;
+  virTypedParameterPtr figures = nullptr;
+  int type = 0, count = 0, operation = 0;
+  if (virDomainGetJobStats(domain, &type, &figures, &count, 0) < 0) return false;
+  virTypedParamsGetInt(figures, count, VIR_DOMAIN_JOB_OPERATION, &operation);
+  virTypedParamsFree(figures, count);
+  return type == VIR_DOMAIN_JOB_NONE || operation == VIR_DOMAIN_JOB_OPERATION_BACKUP;
+}
 
 reactor::Result<reactor::Unit> change_memory(virConnectPtr connection, const MemoryAction& action) {
   const drivers::Owned<virDomain> domain{

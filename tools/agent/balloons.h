@@ -37,6 +37,8 @@ class Balloons {
   std::set<std::pair<actors::VmId, actors::agent::MemoryAction::Kind>> busy_;  ///< calls that run
 };
 
+/// False: the domain has a job, or its QEMU hangs. Blocks.
+bool allows_changes(virDomainPtr domain);
 /// Changes only the running domain. Blocks. Errors: refused.
 reactor::Result<reactor::Unit> change_memory(virConnectPtr connection,
                                              const actors::agent::MemoryAction& action);

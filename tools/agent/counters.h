@@ -26,7 +26,7 @@ struct DomainCounters {
   std::int32_t vcpus = 0;
   actors::Kib max_memory, memory;
   std::optional<std::int64_t> cpu_us;
-  std::optional<std::int64_t> cpu_wait_us;  ///< how long its vCPUs were ready, but had no core
+  bool has_migrated = false;  ///< it runs here after a migration, and has all its memory
   actors::agent::GuestReading guest{};
 };
 
@@ -36,6 +36,7 @@ using DomainList = std::vector<DomainCounters>;
 struct ProcessCpu {
   std::int64_t started = 0;  ///< clock ticks after boot
   std::int64_t cpu_us = 0;
+  std::int64_t wait_us = 0;  ///< how long its vCPUs were ready, but had no core
 };
 
 }  // namespace tools::agent

@@ -121,6 +121,22 @@ const void* bytes_of(const sockaddr* address) {
   return &reinterpret_cast<const sockaddr_in6*>(address)->sin6_addr;
 }
 
+/// Empty: no interface has the address. None: it is no IP address.
+std::optional<std::string> interface_of(const std::string& address) {
+  in6_addr bytes{};
+  const int family = address.find(':') == address.npos ? AF_INET : AF_INET6;
+  const std::size_t size = family == AF_INET ? sizeof(in_addr) : sizeof(in6_addr);
+  ifaddrs* list = nullptr;
+  if (inet_pton(family, address.c_str(), &bytes) != 1 || getifaddrs(&list) != 0)
+    return std::nullopt;
+  const std::unique_ptr<ifaddrs, void (*)(ifaddrs*)> owned{list, freeifaddrs};
+  for (const ifaddrs* one = list; one != nullptr; one = one->ifa_next)
+    if (one->ifa_addr != nullptr && one->ifa_addr->sa_family == family &&
+        std::memcmp(bytes_of(one->ifa_addr), &bytes, size) == 0)
+      return one->ifa_name;
+  return "";
+}
+
 std::string_view without(std::string_view text, std::string_view around) {
   const auto first = text.find_first_not_of(around);
   if (first == text.npos) return {};
@@ -141,18 +157,19 @@ void read_pairs(std::string_view text, const auto& take) {
 }  // namespace
 
 std::optional<bool> is_here(const std::string& address) {
-  in6_addr bytes{};
-  const int family = address.find(':') == address.npos ? AF_INET : AF_INET6;
-  const std::size_t size = family == AF_INET ? sizeof(in_addr) : sizeof(in6_addr);
-  ifaddrs* list = nullptr;
-  if (inet_pton(family, address.c_str(), &bytes) != 1 || getifaddrs(&list) != 0)
-    return std::nullopt;
-  const std::unique_ptr<ifaddrs, void (*)(ifaddrs*)> owned{list, freeifaddrs};
-  for (const ifaddrs* one = list; one != nullptr; one = one->ifa_next)
-    if (one->ifa_addr != nullptr && one->ifa_addr->sa_family == family &&
-        std::memcmp(bytes_of(one->ifa_addr), &bytes, size) == 0)
-      return true;
-  return false;
+  const auto name = interface_of(address);
+  return name ? std::optional{!name->empty()} : std::nullopt;
+}
+
+// A bridge or a VLAN has the speed of what is below it. One connection uses one card of a bond.
+std::optional<std::int64_t> link_mbit(const std::string& sys, const std::string& interface) {
+  const std::string folder = sys + "/class/net/" + interface;
+  std::optional<std::int64_t> fastest;
+  for (const std::string& name : names_in(folder)) {
+    if (name == "device") return read_number(folder + "/speed");
+    if (name.starts_with("lower_")) fastest = std::max(fastest, link_mbit(sys, name.substr(6)));
+  }
+  return fastest;
 }
 
 std::vector<std::string> other_duties(const AgentSettings& settings) {
@@ -214,6 +231,9 @@ HostFacts read_host_facts(const AgentSettings& settings) {
   HostFacts facts;
   facts.userfaultfd = userfaultfd(settings);
   facts.address_here = is_here(settings.migration_address);
+  if (const auto interface = interface_of(
+          settings.migration_address.empty() ? settings.address : settings.migration_address))
+    facts.link_mbit = link_mbit(settings.sys, *interface);
   facts.clock = clock_state();
   facts.duties = other_duties(settings);
   if (const auto conf = read_file(settings.qemu_conf)) read_qemu_conf(*conf, facts);

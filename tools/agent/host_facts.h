@@ -26,6 +26,9 @@ std::optional<std::string> person_at_work(const std::string& folder, reactor::Du
 /// which other hosts may resolve differently.
 std::optional<bool> is_here(const std::string& address);
 
+/// The speed of the fastest network card below this interface. None: Linux does not tell it.
+std::optional<std::int64_t> link_mbit(const std::string& sys, const std::string& interface);
+
 /// Reads the facts for the host info. The files are small, but it reads one for each process.
 actors::ports::HostFacts read_host_facts(const AgentSettings& settings);
 

@@ -119,10 +119,11 @@ std::map<actors::VmId, ProcessCpu> ProcessReader::read(const DomainList& domains
   std::map<actors::VmId, ProcessCpu> found;
   for (const DomainCounters& domain : domains) {
     const auto last = known_.find(domain.vm);
-    const auto process = read_one(domain.name, last == known_.end() ? nullptr : &last->second);
+    auto process = read_one(domain.name, last == known_.end() ? nullptr : &last->second);
     if (!process) continue;
-    known.emplace(domain.vm, *process);
+    read_wait(*process, domain.vcpus);
     found.emplace(domain.vm, process->cpu);
+    known.emplace(domain.vm, *std::move(process));
   }
   known_ = std::move(known);
   return found;
@@ -134,12 +135,26 @@ std::optional<ProcessReader::Process> ProcessReader::read_one(const std::string&
                                                               const Process* known) const {
   if (known != nullptr) {
     const auto cpu = read_process(known->pid);
-    if (cpu && cpu->started == known->cpu.started) return Process{known->pid, *cpu};
+    if (cpu && cpu->started == known->cpu.started) return Process{known->pid, *cpu, known->vcpus};
   }
   const auto pid = read_number(pid_folder_ + "/" + name + ".pid").value_or(0);
   if (pid == 0 || (known != nullptr && pid == known->pid)) return std::nullopt;
   const auto cpu = read_process(pid);
   return cpu ? std::optional{Process{pid, *cpu}} : std::nullopt;
+}
+
+// QEMU names a vCPU's thread "CPU 0/KVM". The second number of `schedstat` is its wait in ns.
+void ProcessReader::read_wait(Process& process, std::int32_t vcpus) const {
+  if (std::ssize(process.vcpus) != vcpus) {
+    const std::string threads = proc_ + '/' + std::to_string(process.pid) + "/task/";
+    process.vcpus.clear();
+    for (const std::string& thread : names_in(threads))
+      if (first_word(threads + thread + "/comm") == "CPU")
+        process.vcpus.push_back(threads + thread + "/schedstat");
+  }
+  for (const std::string& file : process.vcpus)
+    if (const auto times = numbers(text_of(file)); times.size() > 1)
+      process.cpu.wait_us += times[1] / 1'000;
 }
 
 std::optional<ProcessCpu> ProcessReader::read_process(std::int64_t pid) const {

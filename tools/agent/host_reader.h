@@ -26,11 +26,10 @@ struct HostSize {
 /// memory is the smaller of RAM and the cgroup's limit.
 HostSize read_size(const AgentSettings& settings);
 
-/// Reads the CPU time of domains from their processes, for the time when libvirt does not answer.
+/// Reads from the processes of domains how long their vCPUs wait. On a full host, libvirt would
+/// tell that too late. Also reads their CPU time, for the time when libvirt does not answer.
 ///
-/// libvirt writes the PID of each domain into a file. The agent reads the processes every second,
-/// also while libvirt answers. So it can compute the use in the first second without libvirt.
-/// Source: libvirt.md §3.
+/// libvirt writes the PID of each domain into a file. Source: libvirt.md §3.
 class ProcessReader {
  public:
   ProcessReader(std::string proc, std::string pid_folder);
@@ -42,7 +41,9 @@ class ProcessReader {
   struct Process {
     std::int64_t pid = 0;
     ProcessCpu cpu;
+    std::vector<std::string> vcpus{};  ///< the file `schedstat` of each vCPU's thread
   };
+  void read_wait(Process& process, std::int32_t vcpus) const;
   std::optional<Process> read_one(const std::string& name, const Process* known) const;
   std::optional<ProcessCpu> read_process(std::int64_t pid) const;
 

@@ -11,8 +11,8 @@ namespace tools::agent {
 
 namespace {
 
-constexpr unsigned kGroups =
-    VIR_DOMAIN_STATS_CPU_TOTAL | VIR_DOMAIN_STATS_BALLOON | VIR_DOMAIN_STATS_VCPU;
+constexpr unsigned kGroups = VIR_DOMAIN_STATS_STATE | VIR_DOMAIN_STATS_CPU_TOTAL |
+                             VIR_DOMAIN_STATS_BALLOON | VIR_DOMAIN_STATS_VCPU;
 // NOWAIT: if a domain is busy with a job, libvirt leaves out the figures of its monitor instead of
 // waiting for the job.
 constexpr unsigned kFlags =
@@ -27,16 +27,11 @@ std::optional<std::int64_t> number(const virDomainStatsRecord& record, const std
   return std::nullopt;
 }
 
-/// The sum of "vcpu.0.delay", "vcpu.1.delay", ... None: this libvirt does not report them.
-std::optional<std::int64_t> cpu_wait_us(const virDomainStatsRecord& record) {
-  std::optional<std::int64_t> sum;
-  for (int i = 0; i < record.nparams; ++i) {
-    const virTypedParameter& one = record.params[i];
-    const std::string_view name{one.field};
-    if (one.type == VIR_TYPED_PARAM_ULLONG && name.starts_with("vcpu.") && name.ends_with(".delay"))
-      sum = sum.value_or(0) + static_cast<std::int64_t>(one.value.ul / 1'000);
-  }
-  return sum;
+bool has_migrated(const virDomainStatsRecord& record) {
+  int state = 0, reason = 0;
+  virTypedParamsGetInt(record.params, record.nparams, "state.state", &state);
+  virTypedParamsGetInt(record.params, record.nparams, "state.reason", &reason);
+  return state == VIR_DOMAIN_RUNNING && reason == VIR_DOMAIN_RUNNING_MIGRATED;
 }
 
 // QEMU stamps a report with the whole second, and repeats it until the next one comes.
@@ -63,7 +58,7 @@ DomainCounters counters_of(const virDomainStatsRecord& record) {
   counters.max_memory = {number(record, "balloon.maximum").value_or(0)};
   counters.memory = {number(record, "balloon.rss").value_or(0)};  // missing while the VM is busy
   if (const auto nanoseconds = number(record, "cpu.time")) counters.cpu_us = *nanoseconds / 1'000;
-  counters.cpu_wait_us = cpu_wait_us(record);
+  counters.has_migrated = has_migrated(record);
   counters.guest = guest_of(record, counters);
   return counters;
 }

@@ -168,7 +168,8 @@ LocalLibvirt::LocalLibvirt(reactor::Loop& loop, const AgentSettings& settings)
       waiting_(loop),
       starts_(loop),
       probes_(loop, kProbesAtOnce, kProbesWaiting),
-      changes_(loop, kChangesAtOnce, kChangesWaiting) {
+      changes_(loop, kChangesAtOnce, kChangesWaiting),
+      measurements_(loop, 1, kChangesWaiting) {
   virInitialize();
   virSetErrorFunc(nullptr, [](void*, virErrorPtr) {});
 }
@@ -210,6 +211,18 @@ void LocalLibvirt::change_memory(const actors::agent::MemoryAction& action,
   };
   if (changes_.submit([this, call] { return answer(call); }, done)) return;
   loop_.post([done] { done(Error{Errc::busy, "too many changes are waiting"}); });
+}
+
+void LocalLibvirt::measure(const actors::VmId& vm,
+                           std::function<Result<actors::Kib>(virDomainPtr)> step,
+                           const Done<actors::Kib>& done) {
+  const Call<actors::Kib> call = [vm, step = std::move(step)](virConnectPtr connection) {
+    const drivers::Owned<virDomain> domain{
+        virDomainLookupByUUIDString(connection, vm.text().c_str()), virDomainFree};
+    return domain ? step(domain.get()) : Error{Errc::refused, "it is not here"};
+  };
+  if (measurements_.submit([this, call] { return answer(call); }, done)) return;
+  loop_.post([done] { done(Error{Errc::busy, "too many measurements are waiting"}); });
 }
 
 void LocalLibvirt::residents(Duration limit, Done<std::vector<std::string>> done) {

@@ -81,6 +81,11 @@ class LocalLibvirt {
   /// See balloons.h. If libvirt hangs, `done` waits for it.
   void change_memory(const actors::agent::MemoryAction& action, const Done<reactor::Unit>& done);
 
+  /// Runs a step of a measurement on a thread. If libvirt hangs, `done` waits for it.
+  void measure(const actors::VmId& vm,
+               std::function<reactor::Result<actors::Kib>(virDomainPtr)> step,
+               const Done<actors::Kib>& done);
+
  private:
   struct Lane {
     explicit Lane(reactor::Loop& loop) : pool(loop, 1, 1) {}
@@ -118,7 +123,7 @@ class LocalLibvirt {
   std::chrono::steady_clock::time_point next_try_{};
   std::chrono::milliseconds pause_;
   Lane counters_, io_, inventory_, residents_, waiting_, starts_;  ///< last: they use the others
-  reactor::ThreadPool probes_, changes_;
+  reactor::ThreadPool probes_, changes_, measurements_;
 };
 
 }  // namespace tools::agent

@@ -62,9 +62,11 @@ std::optional<ProcessCpu> find(const Reading& reading, const actors::VmId& vm) {
   return found == reading.processes.end() ? std::nullopt : std::optional{found->second};
 }
 
-actors::Mcores waited(const DomainCounters& before, const DomainCounters& now, Span dt) {
-  if (!before.cpu_wait_us || !now.cpu_wait_us) return {};
-  return mcores(growth(*before.cpu_wait_us, *now.cpu_wait_us), dt);
+// The sum jumps when a vCPU's thread is found.
+actors::Mcores waited(const std::optional<ProcessCpu>& before, const std::optional<ProcessCpu>& now,
+                      std::int32_t vcpus, Span dt) {
+  if (!spent(before, now)) return {};
+  return std::min(mcores(growth(before->wait_us, now->wait_us), dt), {vcpus * 1'000LL});
 }
 
 VmSample sample_of(const DomainCounters& now, std::int64_t cpu_us, Span dt) {
@@ -135,8 +137,8 @@ void Sampler::see(const Reading& reading, std::vector<VmSample>& samples) {
     const Known& was = before->second;
     const auto cpu_us = spent(was, now, process);
     if (!cpu_us) continue;
-    Use& use = samples.emplace_back(sample_of(now, *cpu_us, dt)).use;
-    if (was.fresh) use.cpu_wait = waited(was.counters, now, dt);
+    VmSample& sample = samples.emplace_back(sample_of(now, *cpu_us, dt));
+    sample.use.cpu_wait = waited(was.process, process, sample.vcpus, dt);
   }
   known_ = std::move(known);
 }
@@ -145,9 +147,12 @@ void Sampler::see_late(const Reading& reading, std::vector<VmSample>& samples) {
   const Span dt = last_ ? reading.t - last_->t : Span{0};
   for (auto& [vm, known] : known_) {
     const auto process = find(reading, vm);
-    const auto cpu_us = agent::spent(std::exchange(known.process, process), process);
+    const auto before = std::exchange(known.process, process);
+    const auto cpu_us = agent::spent(before, process);
     known.fresh = false;
-    if (cpu_us && dt > Span{0}) samples.push_back(sample_of(known.counters, *cpu_us, dt));
+    if (!cpu_us || dt <= Span{0}) continue;
+    VmSample& sample = samples.emplace_back(sample_of(known.counters, *cpu_us, dt));
+    sample.use.cpu_wait = waited(before, process, sample.vcpus, dt);
   }
 }
 

@@ -28,7 +28,7 @@ struct Reading {
 ///    migration, cpu.time begins again on the target (libvirt.md §3) and includes the work of
 ///    receiving the VM. This work must not count as load of the guest.
 ///  * While libvirt does not answer, the sample has the VMs of its last answer whose processes
-///    still run. Their CPU time comes from the processes. Their wait for CPU counts as 0.
+///    still run. Their CPU time comes from the processes.
 /// Pure. Source: design.md §5; windows: §1.
 class Sampler {
  public:

@@ -1,6 +1,7 @@
 // nemuri status and nemuri explain: what a running controller knows now.
 #include <fmt/format.h>
 
+#include "actors/views/status.h"
 #include "tools/base/text_table.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/json_output.h"
@@ -103,10 +104,10 @@ class StatusPrinter {
     wide_ ? print(vms) : notable_vms(std::move(vms));
     inhibitors(std::move(status.inhibitors));
     for (const api::MigrationStatus& one : status.migrations)
-      paragraph(fmt::format("\nmigration {} of {}: {} -> {} (mode {}), {}{}: {}", one.id,
+      paragraph(fmt::format("\nmigration {} of {}: {} -> {} (mode {}), {}{}{}: {}", one.id,
                             actors::as_name(one.vm), one.source.text, one.target.text, one.mode,
                             one.phase, one.age ? ", began " + age_text(*one.age) + " ago" : "",
-                            one.last));
+                            one.precopy ? ", " + actors::to_text(*one.precopy) : "", one.last));
     if (status.repair) paragraph("\n`nemuri recover` is at work: " + *status.repair);
     for (const std::string& one : status.warnings)
       paragraph("\nwarning: " + one);

@@ -51,7 +51,8 @@ std::optional<std::vector<RunKind>> kinds_of(const std::string& migration,
                                              const Scenario& scenario) {
   if (migration == "all")
     return std::vector{RunKind::none, RunKind::ideal, RunKind::precopy, RunKind::postcopy};
-  if (migration.empty()) return std::vector{experiments::kind_of(scenario.settings.migration.mode)};
+  if (migration.empty())
+    return std::vector{experiments::kind_of(usual_mode(scenario.settings, std::nullopt))};
   const auto all = names(RunKind{});
   const auto found = std::ranges::find(all, migration);
   if (found == all.end()) return std::nullopt;
@@ -267,7 +268,7 @@ std::variant<Plan, BadUsage> make_plan(const SimOptions& options) {
       run.repeat = command(options, seed_text(run.seed), "");
     }
   if (options.policy == "all" && !experiments::has_controller(kinds->front()))
-    return BadUsage{"--policy all needs one mode that migrates, such as --migration postcopy"};
+    return BadUsage{"--policy all needs one mode that migrates, such as --migration auto"};
   if (options.policy == "all") compare_policies(options, plan);
   plan.command = command(options, seeds_text(options), options.migration);
   plan.at_once = jobs_of(options, plan.runs.size());

@@ -55,6 +55,8 @@ report::Figures figures_of(const RunSummary& row) {
           {"eliminated_pct", row.eliminated_pct},
           {"lost_cpu_s", static_cast<double>(row.lost_cpu_ms) / kMilli},
           {"migrations", row.migrations},
+          {"postcopies", row.postcopies},
+          {"postcopy_s", static_cast<double>(row.postcopy_ms) / kMilli},
           {"hosts_on_mean", static_cast<double>(row.hosts_on_milli) / kMilli},
           {"downtime_ms_p99", row.downtime_ms_p99},
           {"slatah_pct", row.slatah_pct},

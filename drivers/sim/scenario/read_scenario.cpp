@@ -36,17 +36,21 @@ void read_link(Reading& in, const YAML::Node& node) {
   if (!node.IsMap()) return in.reader.fault(node.Mark(), "link", "is not a section");
   LinkModel& link = in.out.link;
   std::int64_t megabytes = 0;
+  bool encrypted = false;
   const Table table{{"bandwidth_mb_s", Number{&megabytes, Measure::count, 1, kMaxMegabytes}},
                     {"usable", Number{&link.usable_pct, Measure::percent, 1, 100}},
-                    {"background", Number{&link.background_pct, Measure::percent, 1, 100}},
+                    {"encrypted", config::Flag{&encrypted}},
                     {"page_faults", Number{&link.page_faults_pct, Measure::percent, 0, 100}},
                     {"cpu_per_100mb_s", share(link.cpu_per_100mb_s)},
                     {"setup", time(link.setup)},
-                    {"downtime", time(link.downtime)},
-                    {"downtime_limit", time(link.downtime_limit)}};
+                    {"downtime", time(link.downtime)}};
   in.reader.map(node, {table, "link.", "", {}});
   need(in, node, "link.", {"bandwidth_mb_s"});
   link.bytes_s = megabytes * kMegabyte;
+  if (!encrypted) return;
+  // libvirt.md §8: with nemuri's ciphers, a GB takes 8.7 s of the one core that a connection has.
+  link.cpu_per_100mb_s = 870'000;
+  link.stream_bytes_s = 115 * kMegabyte;
 }
 
 void read_top(Reading& in, const YAML::Node& root) {

@@ -102,6 +102,7 @@ void read_vm(Reading& in, const YAML::Node& node, const std::string& label) {
                             {"vcpus", Number{&vm.vcpus, Measure::count, 1, kMaxCores}},
                             {"memory", Number{&vm.memory, Measure::kibibytes, 1, kMaxKib}},
                             {"resident", Number{&vm.resident_pct, Measure::percent, 1, 100}},
+                            {"working_set", Number{&vm.working_set_pct, Measure::percent, 1, 100}},
                             {"fill_mb_s", Number{&fill_mb_s, Measure::count, 1, kMaxMegabytes}},
                             {"balloon", config::choice_of(vm.balloon)},
                             {"dirty_mb_s", Number{&megabytes, Measure::count, 0, kMaxMegabytes}},

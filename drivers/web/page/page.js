@@ -151,6 +151,7 @@ function show(pool) {
   const names = new Set(pool.hosts.map((host) => host.n));
   for (const [name, host] of hosts) if (!names.has(name)) { host.box.remove(); hosts.delete(name); }
   addPoint(Date.now(), pool.power);
+  for (const [id, text] of Object.entries(pool.copies ?? {})) showCopy(journeys.get(id), text);
 }
 
 // ---- what `nemuri explain` prints
@@ -255,6 +256,11 @@ function journeyRow(journey, line) {
   writeColumns(make(journey.row, "div", "step"), line, line.actor, changeOf(line), line.text);
   if (journey.row.childElementCount > 1 + STEPS_KEPT) journey.row.children[1].remove();
   return journey.row;
+}
+
+// Until the journey's next line, its row says how far the copy is.
+function showCopy(journey, text) {
+  if (journey) journey.row.firstChild.lastChild.textContent = journey.motive ? `${text}; ${journey.motive}` : text;
 }
 
 function addLine(line) {

@@ -9,6 +9,7 @@ conf:
 link:
   bandwidth_mb_s: 120
   usable: 78%
+  page_faults: 11%
   setup: 1s
   downtime: 200ms
 hosts:
@@ -20,4 +21,4 @@ hosts:
   - {name: pm5, role: server, cores: 1, memory: 8GiB, overhead: 20%, verify: command, asleep: true}
 switches: [{name: switch0, watts: 25W}, {name: switch1, watts: 25W}]
 vms:
-  - {name: "vm{n}", count: 5, on: pm0, memory: 1GiB, intensity: 60%, load: {active_share: 40%}}
+  - {name: "vm{n}", count: 5, on: pm0, memory: 1GiB, intensity: 60%, working_set: 100%, load: {active_share: 40%}}

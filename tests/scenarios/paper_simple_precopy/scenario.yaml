@@ -10,6 +10,7 @@ conf:
 link:
   bandwidth_mb_s: 120
   usable: 78%
+  page_faults: 11%
   setup: 1s
   downtime: 200ms
 hosts:
@@ -25,6 +26,7 @@ vms:
     on: pm1
     memory: 1GiB
     intensity: 60%
+    working_set: 100%
     load:
       - {at: 0s, cpu: 80%}
       - {at: 75s, cpu: 40%}
@@ -32,9 +34,10 @@ vms:
     on: pm0
     memory: 1GiB
     intensity: 60%
+    working_set: 100%
     load:
       - {at: 0s, cpu: 0.05%}
       - {at: 175s, cpu: 30%}
-  - {name: vm2, on: pm0, memory: 1GiB, intensity: 60%, load: [{at: 0s, cpu: 0.05%}]}
-  - {name: vm3, on: pm0, memory: 1GiB, intensity: 60%, load: [{at: 0s, cpu: 0.05%}]}
-  - {name: vm4, on: pm0, memory: 1GiB, intensity: 60%, load: [{at: 0s, cpu: 0.05%}]}
+  - {name: vm2, on: pm0, memory: 1GiB, intensity: 60%, working_set: 100%, load: [{at: 0s, cpu: 0.05%}]}
+  - {name: vm3, on: pm0, memory: 1GiB, intensity: 60%, working_set: 100%, load: [{at: 0s, cpu: 0.05%}]}
+  - {name: vm4, on: pm0, memory: 1GiB, intensity: 60%, working_set: 100%, load: [{at: 0s, cpu: 0.05%}]}

@@ -5,7 +5,6 @@ conf:
   snapshot_every: 1m
   migration:
     mode: precopy
-    precopy_timeout_per_gib: 40s
 link: {bandwidth_mb_s: 120}
 hosts:
   - {name: h1, cores: 1, memory: 8GiB, overhead: 5%, may_sleep: false}

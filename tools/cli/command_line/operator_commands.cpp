@@ -88,11 +88,21 @@ void add_migrate(CLI::App& app, int& exit_code) {
       add_command(app, kVms, "migrate", "Moves a VM to another host",
                   "Examples: nemuri migrate web1 srv2\n"
                   "          nemuri migrate web1\n"
+                  "          nemuri migrate --cancel web1\n"
                   "nemuri wakes the host if it sleeps. The VM then stays there for hold.manual.");
-  auto& request = sends<api::Migrate>(command, exit_code);
-  add_vm_name(command, request);
-  command.add_option("host", request.to.text,
-                     "Host to which it moves; default: nemuri chooses one");
+  const auto request = std::make_shared<api::Migrate>();
+  add_vm_name(command, *request);
+  CLI::Option* host = command.add_option("host", request->to.text,
+                                         "Host to which it moves; default: nemuri chooses one");
+  const CLI::Option* cancel =
+      command.add_flag("--cancel")
+          ->description("Call off its move, unless it has switched to postcopy")
+          ->excludes(host);
+  on_pool(command, exit_code, Needs::controller, [request, cancel](const PoolAddress& pool) {
+    if (cancel->count() == 0) return run_command("migrate", pool.socket, *request);
+    return run_command("migrate", pool.socket,
+                       api::CancelMigration{{request->wait}, request->name});
+  });
 }
 
 /// The time until the next local time `clock`, such as 18:00. None: `clock` is not HH:MM.

@@ -61,7 +61,7 @@ void add_sim(CLI::App& app, int& exit_code) {
                      "pack, paper2011, a published planner such as sandpiper, or all to compare "
                      "them; default: that of the scenario");
   command.add_option("--migration", options->migration,
-                     "postcopy, precopy, precopy_then_postcopy, postcopy_after_precopy, none, "
+                     "auto, postcopy, precopy, none, "
                      "ideal, or all (none, ideal, precopy and postcopy)");
   command
       .add_option(

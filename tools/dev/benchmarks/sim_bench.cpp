@@ -37,7 +37,7 @@ void measure(benchmark::State& state, const Scenario& scenario,
   reset_peak_memory();
   experiments::Outcome outcome;
   for ([[maybe_unused]] auto _ : state)
-    outcome = experiments::run(scenario, drivers::sim::RunKind::postcopy, options);
+    outcome = experiments::run(scenario, drivers::sim::RunKind::automatic, options);
   if (!outcome.broken.empty()) return state.SkipWithError(outcome.broken.front().c_str());
   state.SetItemsProcessed(state.iterations() * std::ssize(scenario.vms) * (scenario.length / 1s));
   state.counters["peak_MiB"] = peak_mib();

@@ -39,7 +39,7 @@ def nova_conf():
         "api_database": database("nova_api"), "database": database("nova"),
         "oslo_concurrency": {"lock_path": "/run/nova"}, "workarounds": {"disable_rootwrap": True},
         "wsgi": {"api_paste_config": "/usr/share/nova-common/api-paste.ini"},
-        # A slow first pass: an emulated guest loses memory in a precopy with a second one (docs/lab.md).
+        # A slow first pass, so that a test can act before its end.
         "libvirt": {"virt_type": "qemu", "cpu_mode": "none", "live_migration_permit_post_copy": True,
                     "live_migration_bandwidth": 1},
         "keystone_authtoken": {**LOGIN, "service_type": "compute"},

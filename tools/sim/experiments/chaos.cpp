@@ -19,23 +19,13 @@ constexpr Duration kGivenUp{10'000};                      // until an aborted pr
 constexpr Duration kSpare{60'000};
 constexpr Duration kSharedLink{180'000};   // VMs that leave a host together share its link
 constexpr Duration kBootsFail{3'600'000};  // a first shutdown and a first boot have long timeouts
-constexpr std::int64_t kKibPerGib = 1'048'576;
-constexpr std::uint64_t kOfFaults = 2;  // branch of the random generator; 1 is for the loads
+constexpr std::uint64_t kOfFaults = 2;     // branch of the random generator; 1 is for the loads
 
-Duration longest_precopy(const Scenario& scenario) {
-  actors::Kib max{};
-  for (const VmModel& vm : scenario.vms)
-    max = std::max(max, vm.memory);
-  return scenario.settings.migration.precopy_timeout_per_gib * max.count / kKibPerGib;
-}
-
-bool copies_first(const Scenario& scenario) {
-  return scenario.settings.migration.mode != actors::ports::MigrationMode::postcopy;
-}
-
+// A precopy whose start hangs is given up last.
 Duration looks_of(const Scenario& scenario) {
-  if (!copies_first(scenario)) return kLooks;
-  return std::max(kLooks, longest_precopy(scenario) + kGivenUp);
+  const actors::MigrationSettings& migration = scenario.settings.migration;
+  if (migration.mode == actors::ports::MigrationMode::postcopy) return kLooks;
+  return std::max(kLooks, 10 * migration.status_timeout + kGivenUp);
 }
 
 // Time for resuming a broken postcopy: one attempt that hangs, and all pauses between attempts.
@@ -81,7 +71,8 @@ Scenario with_chaos(Scenario scenario, ChaosSeed seed) {
 std::vector<std::string> come_to_rest(Simulation& run, const Scenario& scenario) {
   const Duration first = std::max(scenario.length - looks_of(scenario), Duration{0});
   const bool boots = !std::ranges::all_of(scenario.hosts, &HostModel::s3);
-  const Duration end = scenario.length + kSharedLink + (boots ? kBootsFail : Duration{});
+  const Duration end =
+      scenario.length + actors::kSteadyAfter + kSharedLink + (boots ? kBootsFail : Duration{});
   std::vector<std::string> stays;
   for (Duration at = first; at <= end; at += kBetweenLooks) {
     run.run_until(Instant{at});

@@ -32,7 +32,7 @@ sim::Scenario chaos_scenario(ChaosSeed seed);
 sim::Scenario with_chaos(sim::Scenario scenario, ChaosSeed seed);
 /// Runs the simulation and returns the problems that never go away. A single check is not enough,
 /// because a migration may run at any moment. So the pool is checked each second, from 40 s before
-/// the scenario's end (earlier if a precopy can take longer) until 180 s after it. Returns as soon
+/// the scenario's end (earlier if a precopy can take longer) until 8 min after it. Returns as soon
 /// as every problem was absent in at least one check.
 std::vector<std::string> come_to_rest(Simulation& run, const sim::Scenario& scenario);
 

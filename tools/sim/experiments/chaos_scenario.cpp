@@ -42,16 +42,15 @@ actors::Settings settings(Random random) {
   out.window = ms(random, 5, 10) * 1'000;
   out.hold_default = ms(random, 5'000, 15'000);
   out.hold_warehouse = ms(random, 5'000, 15'000);
-  out.tickets = random.between(1, 2);
+  if (const std::int64_t tickets = random.between(1, 4); tickets <= 2) out.tickets = tickets;
   out.max_outgoing = random.between(1, 2);
   out.ticket_timeout = ms(random, 10'000, 20'000);
   out.snapshot_every = ms(random, 30'000, 120'000);
   const std::int64_t way = random.between(0, 9);
-  out.migration.mode = way < 6   ? MigrationMode::postcopy
-                       : way < 7 ? MigrationMode::precopy
-                       : way < 8 ? MigrationMode::precopy_then_postcopy
-                                 : MigrationMode::postcopy_after_precopy;
-  out.migration.precopy_timeout_per_gib = ms(random, 5'000, 15'000);
+  out.migration.mode = way < 3   ? MigrationMode::postcopy
+                       : way < 5 ? MigrationMode::precopy
+                                 : MigrationMode::automatic;
+  out.migration.max_downtime = ms(random, 300, 1'500);
   out.migration.status_timeout = ms(random, 5'000, 20'000);
   out.migration.resume_timeout = Duration{20'000};
   out.migration.resume_wait = ms(random, 500, 2'000);
@@ -99,8 +98,7 @@ LinkModel link(Random random) {
   return {.bytes_s = random.between(kMinBytes, 12 * kMinBytes),
           .usable_pct = random.between(50, 100),
           .setup = ms(random, 200, 1'500),
-          .downtime = ms(random, 50, 500),
-          .downtime_limit = Duration{300}};
+          .downtime = ms(random, 50, 500)};
 }
 
 HostModel host(Random random, std::int64_t place, bool warehouse) {
@@ -162,6 +160,15 @@ void use_servers(Random random, bool with_faults, Scenario& out) {
       out.faults.push_back(
           {kind, host.plan.name, at, std::min(at + ms(random, 1'000, 90'000), kCalm)});
   }
+}
+
+// These guests write faster than some links carry. A plain precopy, as that of the paper or of a
+// VM's owner, would not end with them.
+void write_heavily(Random random, Scenario& out) {
+  for (std::size_t vm = 0; vm < out.vms.size(); ++vm)
+    if (random.chance(150) && !follows_paper(out.settings) &&
+        std::ranges::count(out.deeds, vm, &ManualAction::vm) == 0)
+      out.vms[vm].dirty_bytes = random.between(kMinBytes, 20 * kMinBytes);
 }
 
 // An autostart would also start a VM that its owner has stopped, so these VMs have no flag.
@@ -267,6 +274,7 @@ Scenario chaos_scenario(ChaosSeed seed) {
   out.vms = vms(random.branch(4), out.hosts);
   out.faults = draw_faults(random.branch(5), seed.rate, out, kCalm);
   out.deeds = draw_deeds(random.branch(6), seed.rate / 4, out, kCalm);
+  write_heavily(random.branch(12), out);
   if (seed.seed % 4 == 3) use_servers(random.branch(9), seed.rate > 0, out);
   if (seed.seed % 3 == 0 && seed.rate > 0) out.recover_until = kCalm;
   if (out.settings.reclaim) use_balloons(random.branch(11), out);

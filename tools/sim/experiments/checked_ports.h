@@ -34,6 +34,10 @@ class CheckedPorts : public actors::ports::Hypervisor,
                actors::ports::Done<actors::ports::DomainStatus> done) override {
     to_.hypervisor.look_up(host, vm, guard(std::move(done)));
   }
+  void read_progress(const actors::HostId& source, const actors::VmId& vm,
+                     actors::ports::Done<actors::ports::MigrationProgress> done) override {
+    to_.hypervisor.read_progress(source, vm, guard(std::move(done)));
+  }
   void describe(const actors::HostId& host, const actors::VmId& vm,
                 actors::ports::Done<actors::ports::Description> done) override {
     to_.hypervisor.describe(host, vm, guard(std::move(done)));

@@ -37,9 +37,8 @@ class All final : public Observer {
 MigrationMode mode_of(RunKind kind) {
   switch (kind) {
     case RunKind::precopy: return MigrationMode::precopy;
-    case RunKind::precopy_then_postcopy: return MigrationMode::precopy_then_postcopy;
     case RunKind::postcopy: return MigrationMode::postcopy;
-    case RunKind::postcopy_after_precopy: return MigrationMode::postcopy_after_precopy;
+    case RunKind::automatic: return MigrationMode::automatic;
     case RunKind::none:
     case RunKind::ideal: break;
   }
@@ -91,9 +90,8 @@ Outcome run(Scenario scenario, RunKind kind, const RunOptions& options) {
 RunKind kind_of(MigrationMode mode) {
   switch (mode) {
     case MigrationMode::precopy: return RunKind::precopy;
-    case MigrationMode::precopy_then_postcopy: return RunKind::precopy_then_postcopy;
     case MigrationMode::postcopy: return RunKind::postcopy;
-    case MigrationMode::postcopy_after_precopy: return RunKind::postcopy_after_precopy;
+    case MigrationMode::automatic: return RunKind::automatic;
   }
   INVARIANT(false);
 }

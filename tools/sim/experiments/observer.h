@@ -62,6 +62,8 @@ struct RunSummary {
   std::int64_t lost_cpu_ms = 0;
   std::optional<double> slatah_pct, pdm_pct;  ///< see sla.h; PDM includes the downtime
   std::int64_t migrations = 0;                ///< completed migrations
+  std::int64_t postcopies = 0;                ///< migrations that have switched to postcopy
+  std::int64_t postcopy_ms = 0;               ///< how long their VMs depended on two hosts
   std::int64_t hosts_on_milli = 0;            ///< mean number of hosts that are on, times 1 000
   std::optional<std::int64_t> downtime_ms_p99;
   std::int64_t wakes = 0;

@@ -88,6 +88,8 @@ void RunTotals::book(Account& account, const HostSecond& host, HostPower before,
 
 void RunTotals::migration_over(const MigrationRecord& migration) {
   missed_ns_ += migration.missed_ns;
+  if (migration.postcopy > Duration{}) ++postcopies_;
+  postcopy_ += migration.postcopy;
   if (!migration.completed) return;
   ++completed_;
   downtimes_.push_back(migration.downtime);
@@ -107,6 +109,8 @@ RunSummary RunTotals::summary() const {
   out.memory_shortages = sla_.shortages;
   out.memory_short_pct = sla_.memory_short_pct();
   out.migrations = completed_;
+  out.postcopies = postcopies_;
+  out.postcopy_ms = postcopy_.count();
   out.hosts_on_milli = seconds_ > 0 ? hosts_on_ * kMilli / seconds_ : 0;
   out.wakes = wakes_;
   out.useless_wakes = useless_wakes_;

@@ -33,6 +33,8 @@ class RunTotals final : public Observer {
   std::vector<Cycles> cycles_;
   std::int64_t wakes_ = 0, useless_wakes_ = 0, max_cycles_ = 0;
   std::int64_t seconds_ = 0, hosts_on_ = 0, lost_ns_ = 0, completed_ = 0;
+  std::int64_t postcopies_ = 0;
+  reactor::Duration postcopy_{};
   std::vector<reactor::Duration> downtimes_;
   sim::Sla sla_;                ///< the sums up to the latest second
   std::int64_t missed_ns_ = 0;  ///< CPU time that VMs missed during the downtime of migrations

@@ -51,8 +51,10 @@ class NetworkAware final : public Planner {
     for (const actors::Move& move : cluster.moves())
       out.push_back({&cluster.vm(move.vm), cluster.vm(move.vm).host, move.motive, 0});
     cluster.undo(0);
-    for (Request& request : out)
-      request.slack_s = deadline_s(request) - ratio(request.vm->migration_takes.count(), 1'000);
+    for (Request& request : out) {
+      const actors::Transfer& transfer = cluster.transfer(*request.vm);
+      request.slack_s = deadline_s(request) - ratio(transfer.memory.count, transfer.link_s.count);
+    }
     std::ranges::stable_sort(out, {}, &Request::slack_s);
     return out;
   }

@@ -32,10 +32,11 @@ const timeUnit = data.seconds <= 1200 ? 's' : data.seconds > 3600 ? 'h:mm' : 'm:
 const modeStyles = {
   none: { color: '#8a8a8a', width: 1.5 },
   ideal: { color: '#000000', dash: [2, 2], width: 1.5 },
+  auto: { color: '#009e73', width: 3 },
   postcopy: { color: '#0072b2', width: 3 },
   precopy: { color: '#d55e00', width: 1.6 },
 };
-const moreColors = ['#009e73', '#cc79a7', '#e69f00', '#56b4e9'];
+const moreColors = ['#cc79a7', '#e69f00', '#56b4e9'];
 
 function modeStyle(mode) {
   if (modeStyles[mode.name]) return modeStyles[mode.name];

@@ -1,0 +1,145 @@
+// How `pack` moves VMs on simulated hosts: the method, the link, and the return threshold.
+#include <doctest/doctest.h>
+
+#include "drivers/sim/migration_loss.h"
+#include "tools/sim/experiments/simulation.h"
+
+namespace migration_test {
+
+using namespace std::chrono_literals;
+using namespace drivers::sim;
+
+constexpr const char* kHosts = R"(
+length: 100h
+link: {bandwidth_mb_s: 125}
+hosts:
+  - {name: first, may_sleep: false, cores: 16, memory: 256GiB, watts: &watts {idle: 100W, full: 250W}}
+  - {name: second, cores: 16, memory: 256GiB, watts: *watts}
+vms:
+)";
+
+struct Pool final : experiments::Observer {
+  explicit Pool(const std::string& vms, const std::vector<Override>& overrides = {})
+      : sim(std::get<Scenario>(read_scenario(kHosts + vms, overrides)),
+            {.journal = false, .observer = this, .changed = [this](const auto& line) {
+               tail += to_text(line.reason) + '\n';
+             }}) {}
+  void second_over(const experiments::Second&) override {}
+  void migration_over(const MigrationRecord& over) override { moves.push_back(over); }
+  void run_until(Duration time) {
+    sim.run_until(reactor::Instant{time});
+    REQUIRE(sim.checker().broken().empty());
+  }
+  bool said(const char* text) const { return tail.find(text) != std::string::npos; }
+
+  std::string tail;
+  std::vector<MigrationRecord> moves;
+  experiments::Simulation sim;
+};
+
+// It uses a quarter of its vCPUs.
+std::string writer(int dirty_mb_s, const std::string& label = "") {
+  return "  - {name: db, on: second, vcpus: 4, memory: 8GiB, dirty_mb_s: " +
+         std::to_string(dirty_mb_s) + ", labels: [" + label + "], load: [{at: 0s, cpu: 100%}]}\n";
+}
+
+std::int64_t mean_loss_pct(std::int64_t memory, std::int64_t working_set) {
+  std::int64_t sum = 0;
+  for (std::int64_t step = 0; step < 1'000; ++step)
+    sum += postcopy_loss_pct({memory, working_set, memory, memory - memory * step / 1'000});
+  return sum / 1'000;
+}
+
+TEST_CASE("migration: a simulated postcopy costs what it costs the real guest of libvirt.md") {
+  CHECK(std::abs(mean_loss_pct(640 << 20, 640 << 20) - 93) <= 3);
+  CHECK(std::abs(mean_loss_pct(640 << 20, 32 << 20) - 33) <= 5);
+}
+
+TEST_CASE("migration: a drain copies first, one VM after the other, and none is in danger") {
+  Pool pool{
+      "  - {name: 'vm{n}', count: 12, on: second, memory: 16GiB, dirty_mb_s: 20, load: [{at: 0s, "
+      "cpu: 20%}]}\n"};
+  pool.run_until(2h);
+  REQUIRE(pool.moves.size() == 12);
+  for (std::size_t i = 0; i < pool.moves.size(); ++i) {
+    CHECK((pool.moves[i].completed && pool.moves[i].postcopy == 0s));
+    if (i > 0) CHECK(pool.moves[i].began + 100ms >= pool.moves[i - 1].ended);
+  }
+  CHECK_FALSE(pool.said("no migration slot"));  // although the last has waited for over ten minutes
+}
+
+TEST_CASE("migration: a copy that would not end switches after its first pass") {
+  Pool pool{writer(200)};
+  pool.run_until(10min);
+  REQUIRE(pool.moves.size() == 1);
+  CHECK(pool.moves[0].completed);
+  CHECK(pool.moves[0].postcopy > 0s);
+  CHECK(pool.moves[0].postcopy < (pool.moves[0].ended - pool.moves[0].began) / 3);
+}
+
+TEST_CASE("migration: without postcopy, the downtime rises first, and then the guest is slowed") {
+  for (const auto& [mode, label] : {std::pair{"precopy", ""}, std::pair{"auto", "postcopy=no"}}) {
+    Pool pool{writer(200, label), {{"conf.migration.mode", mode}}};
+    pool.run_until(1h);
+    REQUIRE(pool.moves.size() == 1);
+    CHECK((pool.moves[0].completed && pool.moves[0].postcopy == 0s));
+    CHECK(pool.moves[0].downtime <= 1s);
+    REQUIRE(pool.said("slower until it has arrived"));
+    CHECK(pool.tail.find("a pause of 1.0 s") < pool.tail.find("slower until it has arrived"));
+  }
+}
+
+TEST_CASE("migration: an overload does not wait for the long copy of a drain") {
+  Pool pool{
+      "  - {name: huge, on: second, memory: 128GiB, load: [{at: 0s, cpu: 1%}]}\n"
+      "  - {name: 'vm{n}', count: 5, on: second, vcpus: 4, memory: 2GiB, load: [{at: 0s, cpu: 1%}, "
+      "{at: 5m, cpu: 400%}]}\n",
+      {{"conf.migration.mode", "precopy"}}};
+  pool.run_until(8min);
+  CHECK(std::ranges::count(pool.moves, true, &MigrationRecord::completed) >= 2);
+  CHECK(pool.sim.models().migrator().migrating(0));
+}
+
+TEST_CASE("migration: a link that is faster than one stream gets several") {
+  const auto takes = [](const char* mode) {
+    Pool pool{writer(0), {{"link.bandwidth_mb_s", "5000"}, {"conf.migration.mode", mode}}};
+    pool.run_until(5min);
+    return pool.moves.at(0).ended - pool.moves.at(0).began;
+  };
+  CHECK(takes("precopy") <
+        takes("auto") / 2);  // the simulated QEMU 7.2 has no postcopy with streams
+}
+
+TEST_CASE("return threshold: a VM refuses a drain during its burst") {
+  const std::string vm =
+      "  - {name: web, on: second, memory: 1GiB, load: [{at: 0s, cpu: 60%}, {at: 2m, cpu: 10%}]}\n";
+  Pool pool{vm};
+  pool.run_until(3min);
+  CHECK(pool.said("refuses to be consolidated for now: it uses 0.60 cores"));
+  CHECK(pool.moves.at(0).began > 2min);
+
+  Pool tolerant{vm, {{"conf.return_threshold", "80%"}}};
+  tolerant.run_until(3min);
+  CHECK(tolerant.moves.at(0).began < 1min);
+}
+
+TEST_CASE("return threshold: a VM with a steady load agrees") {
+  Pool pool{"  - {name: web, on: second, memory: 1GiB, load: [{at: 0s, cpu: 50%}]}\n"};
+  pool.run_until(7min);
+  CHECK(pool.said("agrees to be consolidated"));
+  CHECK(pool.moves.at(0).began > 4min);
+}
+
+TEST_CASE("pack.performance: a high value keeps a host awake that boots slowly") {
+  for (const char* performance : {"25", "1000"}) {
+    Pool pool{"  - {name: web, on: first, memory: 1GiB, load: [{at: 0s, cpu: 10%}]}\n",
+              {{"conf.pack.performance", performance},
+               {"hosts.second.s3", "false"},
+               {"hosts.second.resume_takes", "240s"}}};
+    pool.run_until(2h);
+    CHECK((pool.sim.models().world().hosts()[1].power == HostPower::awake) ==
+          (performance[0] == '1'));
+  }
+}
+
+}  // namespace migration_test

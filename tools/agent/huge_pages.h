@@ -1,0 +1,49 @@
+// Gives a guest its transparent huge pages back after a postcopy, which places single pages. Linux
+// would need over an hour for that. Source: libvirt.md §8.
+#pragma once
+
+#include <map>
+
+#include "reactor/loop.h"
+#include "reactor/result.h"
+#include "reactor/thread_pool.h"
+#include "tools/agent/agent_settings.h"
+#include "tools/agent/counters.h"
+
+namespace tools::agent {
+
+/// Addresses in a process, from `begin` to before `end`.
+struct AddressRange {
+  std::uint64_t begin = 0, end = 0;
+  friend bool operator==(const AddressRange&, const AddressRange&) = default;
+};
+using AddressRanges = std::vector<AddressRange>;
+
+/// The mappings that ask for huge pages, and have small ones. Blocks.
+AddressRanges split_mappings(const std::string& proc, std::int64_t pid);
+
+/// Joins the pages of each 2 MiB that the process has completely and for itself. So it allocates no
+/// memory, and keeps shared pages shared. Blocks for about `time`, and returns what is left to do.
+/// Errors: refused (Linux before 6.1, missing rights, or the process is gone).
+reactor::Result<AddressRanges> collapse(const std::string& proc, std::int64_t pid,
+                                        AddressRanges ranges, reactor::Duration time);
+
+/// Works on one guest at a time, in steps. It leaves a guest alone while that has a balloon.
+class HugePages {
+ public:
+  HugePages(reactor::Loop& loop, const AgentSettings& settings);
+
+  /// Call this with each answer of libvirt.
+  void take(const DomainList& domains);
+
+ private:
+  using Left = std::optional<AddressRanges>;  ///< none: the work has not begun
+  void work_on(const DomainCounters& domain, Left left);
+
+  const AgentSettings& settings_;
+  std::map<actors::VmId, Left> guests_;  ///< those that have migrated here
+  bool busy_ = false;
+  reactor::ThreadPool thread_;
+};
+
+}  // namespace tools::agent
