@@ -30,7 +30,7 @@ def simulate(scenario, *options):
 
 
 def medians(scenario, *options):
-    runs = [run for run in simulate(scenario, "--policy", "pack", *options) if run["migration"] == "postcopy"]
+    runs = [run for run in simulate(scenario, "--policy", "pack", *options) if run["migration"] == "auto"]
     return lambda figure: statistics.median(run[figure] for run in runs)
 
 
@@ -57,7 +57,7 @@ class Cases(unittest.TestCase):
                 {"<=": self.assertLessEqual, ">=": self.assertGreaterEqual}[sign](run[figure], float(bound))
 
     def test_short(self):
-        for case in ("wide_vm", "hungry_host", "fragments", "overload_swap", "start_on_full_host", "spare_two_sizes"):
+        for case in ("wide_vm", "hungry_host", "fragments", "overload_swap", "start_on_full_host", "spare_two_sizes", "large_overload"):
             self.check(case)
 
     def test_all(self):
