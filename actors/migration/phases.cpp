@@ -74,7 +74,7 @@ void Migration::await_switch(phase::Copying& copying, Context& context) {
   report({Code::switch_overdue, {limit.count()}, plan_.target.text}, context);
 }
 
-// Aborts a precopy that sends nothing. Its start may take long: Nova has a queue of its own, and
+// Aborts a precopy that sends nothing. Its start may take long: it may wait in a queue, and
 // the target may have to allocate all memory first.
 void Migration::watch_precopy(phase::Copying& copying, Context& context) {
   constexpr std::int64_t kStartIsSlower = 10;

@@ -132,7 +132,8 @@ TEST_CASE("process reader: number reused by another process: not taken for the d
   write(folder.file("proc/4711/stat"), process_stat("qemu", 10, 10, 100));
   CHECK(reader.read(domains).at(vm).cpu_us == 200'000);
   for (const std::string thread : {"4711", "4712", "4713"}) {
-    write(folder.file("proc/4711/task/" + thread + "/comm"), thread == "4711" ? "qemu\n" : "CPU 0/KVM\n");
+    write(folder.file("proc/4711/task/" + thread + "/comm"),
+          thread == "4711" ? "qemu\n" : "CPU 0/KVM\n");
     write(folder.file("proc/4711/task/" + thread + "/schedstat"), "9000000 2000000 17\n");
   }
   domains[0].vcpus = 2;

@@ -1,5 +1,6 @@
 // The only program of a lab guest, so it runs as process 1. It takes commands on the second serial
-// port, one per line: load PERCENT MIB_PER_S [MIB] | read MIB HOT_MIB | stat | verify | ping WORD | off
+// port, one per line:
+//   load PERCENT MIB_PER_S [MIB] | read MIB HOT_MIB | stat | verify | ping WORD | off
 // The kernel's command line sets SEED. For a disk and a network card: ADDRESS, PEER and IO_RATE.
 #include <arpa/inet.h>
 #include <fcntl.h>

@@ -86,7 +86,8 @@ std::string Worker::set_reads(const std::string& words, double now_s) {
   if (!(in >> mib >> hot_mib) || hot_mib > mib || (hot_mib == 0) != (mib == 0) ||
       mib > memory_.pages().size() / kPagesPerMib)
     return "err read MIB HOT_MIB: the second is a part of the first, which fits into the memory";
-  reader_ = {mib * kPagesPerMib, hot_mib * kPagesPerMib, mib > 0 ? now_s : INFINITY, reader_.served};
+  reader_ = {mib * kPagesPerMib, hot_mib * kPagesPerMib, mib > 0 ? now_s : INFINITY,
+             reader_.served};
   return "ok";
 }
 
@@ -105,12 +106,13 @@ void Worker::serve(double began_s) {
 
 std::string Worker::stat(double now_s) {
   std::array<char, 400> text{};
-  std::snprintf(text.data(), text.size(),
-                "ok up=%.2f cpu=%g dirty=%g wss=%u dirtied_mib=%lu busy_ms=%.0f stalled_ms=%.0f "
-                "worst_gap_ms=%.0f verified_pages=%lu bad_pages=%lu tasks=%lu dropped=%lu requests=%lu",
-                now_s, load_.percent, load_.mib_per_s, load_.wss_mib,
-                memory_.written() / kPagesPerMib, busy_s_ * 1000, stalled_s_ * 1000,
-                worst_gap_s_ * 1000, memory_.verified(), memory_.bad(), tasks_, dropped_, reader_.served);
+  std::snprintf(
+      text.data(), text.size(),
+      "ok up=%.2f cpu=%g dirty=%g wss=%u dirtied_mib=%lu busy_ms=%.0f stalled_ms=%.0f "
+      "worst_gap_ms=%.0f verified_pages=%lu bad_pages=%lu tasks=%lu dropped=%lu requests=%lu",
+      now_s, load_.percent, load_.mib_per_s, load_.wss_mib, memory_.written() / kPagesPerMib,
+      busy_s_ * 1000, stalled_s_ * 1000, worst_gap_s_ * 1000, memory_.verified(), memory_.bad(),
+      tasks_, dropped_, reader_.served);
   worst_gap_s_ = 0;
   return text.data();
 }

@@ -53,8 +53,8 @@ struct Load {
   unsigned wss_mib = 32;  ///< the writes stay within this much memory
 };
 
-/// Serves 2 000 requests a second, each of which reads ten pages. A request that is over 10 ms late is
-/// dropped. So the count of requests shows how much work a migration costs.
+/// Serves 2 000 requests a second, each of which reads ten pages. A request that is over 10 ms late
+/// is dropped. So the count of requests shows how much work a migration costs.
 struct Reader {
   std::size_t pages = 0;  ///< it reads within so many; 0: it serves nothing
   std::size_t hot = 0;    ///< 99 % of its reads go to the first so many
