@@ -41,7 +41,7 @@ class Docs(unittest.TestCase):
         self.assertLessEqual(words(README), 1000)
 
     def test_the_docs_are_short(self):
-        self.assertLessEqual(sum(words(page) for page in DOCS if page not in GENERATED), 18000)
+        self.assertLessEqual(sum(words(page) for page in DOCS if page not in GENERATED), 17500)
 
     def test_the_reference_of_the_api_is_up_to_date(self):
         page = subprocess.check_output([REPO / "tools/dev/api_reference.py"])
