@@ -29,6 +29,23 @@ bool keeps_a_vm(const Pool& pool, const Host& host) {
   });
 }
 
+// The size of a host in what the pool's VMs use more of: memory or CPU.
+auto size_by_scarce_resource(std::span<const HostView> hosts) {
+  HostView all;
+  for (const HostView& host : hosts) {
+    if (!host.usable) continue;
+    all.max = {all.max.cpu + host.max.cpu, all.max.memory + host.max.memory};
+    all.cpu.now += host.cpu.now;
+    all.memory += host.memory;
+  }
+  const std::int64_t fullness = all.fullness();
+  all.cpu.now = {};
+  return [by_memory = all.fullness() == fullness](const HostView& host) {
+    return std::max<std::int64_t>(by_memory ? host.max.memory.count / 1'024 : host.max.cpu.count,
+                                  1);
+  };
+}
+
 bool is_smaller(const HostView& a, const HostView& b) {
   return a.vms + tuning::kSmallerByVms <= b.vms ||
          a.memory <= b.memory * tuning::kSmallerMemoryPct / 100;
@@ -163,14 +180,19 @@ void Consolidation::replace_by(HostView& spare) {
   drains_.insert(drains_.end(), drains.begin(), drains.end());
 }
 
+// A host that sleeps takes its room with it. So the saving counts for each unit of that room, or
+// the small hosts would stay on.
+//
 // A host with few VMs may only wait for the end of a hold. It takes no VMs meanwhile, because its
 // own drain will be cheaper.
 std::vector<Note> Consolidation::run(std::int64_t& turn) {
   std::vector<std::pair<Millijoules, HostView*>> ranked, waiting;
+  const auto size = size_by_scarce_resource(cluster_.hosts());
   for (HostView& host : cluster_.hosts()) {
     if (!host.may_sleep || host.vms == 0 || !host.usable) continue;
     const Instant at = is_quiet(host) ? pays_at(host) : cluster_.now() + tuning::kBusyHostInterval;
-    (at > cluster_.now() ? waiting : ranked).emplace_back(-promise(host), &host);
+    (at > cluster_.now() ? waiting : ranked)
+        .emplace_back(-promise(host) * 1'000 / size(host), &host);
     if (at > cluster_.now() && may_fit_elsewhere(host)) due_ = std::min(due_, at);
   }
   std::ranges::sort(ranked);

@@ -228,14 +228,13 @@ TEST_CASE("cloud: on rack servers, a burst of new VMs finds room while the next 
   had_a_burst(world, 10);
   run_safely(world, never, 20min);
   REQUIRE(asleep(world) >= 6);
-  const std::size_t wakes = world.effects<effect::WakeHost>().size();
-  run_safely(world, never, 10min);
-  CHECK(world.effects<effect::WakeHost>().size() == wakes);
+  CHECK(world.effects<effect::WakeHost>().empty());
   for (int vm = 0; vm < 24; ++vm) {
     REQUIRE_MESSAGE(create(world, "new" + std::to_string(vm)), vm);
     run_safely(world, never, 30s);
   }
-  CHECK(asleep(world) >= 3);  // seven hosts hold all 54 VMs and the next burst
+  const auto boots = [](const Change& one) { return one.from == "asleep" && one.to == "waking"; };
+  CHECK(std::ranges::count_if(world.changes(), boots) <= 3);  // three small hosts hold 24 VMs
 }
 
 TEST_CASE("cloud: after a new VM has found no host, a spare wakes for its next try") {
