@@ -81,6 +81,7 @@ struct MigrationSettings {
   std::int64_t postcopy_bandwidth_mib_s = 0;   ///< 0: no limit
   Duration max_downtime{1'000};                ///< the longest pause with which a precopy may end
   /// A precopy is given up after so many passes without progress. None: only at its size limit.
+  /// conf.yaml has no key for this.
   std::optional<std::int64_t> max_useless_passes{4};
   Duration poll_interval{1'000};       ///< interval for checking an unclear migration
   Duration status_timeout{60'000};     ///< after this time in doubt, the VM is stranded

@@ -2,8 +2,8 @@
 //
 // The actor keeps the VM in place during the hold after each migration. It asks to leave when the
 // VM's load falls below the return threshold, or refuses a drain while the load is above it. The VM
-// moves only with a ticket of its target's
-// admission (paper §III-C). on() takes an event and returns a change. Source: design.md §6.
+// moves only with a ticket of its target's admission (paper §III-C). on() takes an event and
+// returns a change. Source: design.md §6.
 #pragma once
 
 #include <algorithm>

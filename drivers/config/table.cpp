@@ -81,17 +81,15 @@ Table policies(actors::Settings& s) {
   return {
       {"return_threshold", share(s.return_threshold_pct, 1, 99),
        "A VM that uses this share of its vCPUs refuses to be consolidated, until it has done so "
-       "for "
-       "five minutes. With `paper2011`, it returns to a warehouse node only when it uses less."},
+       "for five minutes. With `paper2011`, it returns to a warehouse node only when it uses "
+       "less."},
       {"pack.performance", count(s.pack_performance, 2, 1'000),
        "CPU time that a VM does not get costs this many times the energy that it would have "
        "used. Higher: more hosts stay awake, and overloads are rarer. From about 100, one empty "
-       "host stays awake if hosts boot for minutes "
-       "([planner.md](planner.md))."},
+       "host stays awake if hosts boot for minutes ([planner.md](planner.md))."},
       {"pack.overload_now", share(s.pack_overload_now_pct, 10, 100),
        "A host is overloaded if it uses this share of its CPU now, and its vCPUs wait for CPU or "
-       "it has used `overload_average` over "
-       "`window`. VMs then leave, as long as that pays."},
+       "it has used `overload_average` over `window`. VMs then leave, as long as that pays."},
       {"pack.overload_average", share(s.pack_overload_average_pct, 10, 100),
        "See `overload_now`. Lower: shorter peaks cause migrations."},
       {"memory.reclaim", Flag{&s.reclaim},
@@ -137,11 +135,10 @@ Table migration(actors::MigrationSettings& m, actors::FlappingSettings& f) {
   return {
       {"migration.mode", choice_of(m.mode),
        "`auto`: the memory moves first, and nemuri switches to postcopy only for an overload, or "
-       "if "
-       "the copy would not end ([migration.md](migration.md)). `precopy`: it never switches, but "
+       "if the copy would not end ([migration.md](migration.md)). `precopy`: it never switches, "
+       "but "
        "slows a busy guest down. `postcopy`: each VM continues on the target at once, and its "
-       "memory "
-       "follows. With `paper2011`, `auto` means `postcopy`."},
+       "memory follows. With `paper2011`, `auto` means `postcopy`."},
       {"migration.max_parallel", NumberOrAuto{&m.max_parallel, 1, 10'000},
        "How many migrations run at the same time in the pool. Further migrations wait in a "
        "queue. Resumes of broken migrations do not count. `auto`: half the number of hosts, "

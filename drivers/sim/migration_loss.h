@@ -7,7 +7,7 @@
 
 namespace drivers::sim {
 
-/// While QEMU copies, the first write to each page is a fault.
+/// While QEMU copies, the first write to each page is a fault. Measured: 1 to 15 %.
 inline constexpr std::int64_t kCopyLossPct = 5;
 
 /// All in bytes.

@@ -107,7 +107,7 @@ struct VmModel {
   std::int64_t vcpus = 1;
   actors::Kib memory;
   std::int64_t resident_pct = 100;    ///< its file cache grows up to this share of its memory
-  std::int64_t working_set_pct = 25;  ///< it reads and writes mostly in this share of its memory
+  std::int64_t working_set_pct = 25;  ///< it uses mostly this share of its memory; a guess
   std::int64_t dirty_bytes = 0;       ///< memory that it changes per second of CPU time
   LoadModel load;
   bool has_snapshot = false;

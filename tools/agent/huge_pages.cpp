@@ -80,8 +80,8 @@ reactor::Result<AddressRanges> collapse(const std::string& proc, std::int64_t pi
     if (address >= ranges.back().end) {
       ranges.pop_back();
     } else if (is_resident(pagemap.get(), address)) {
-      const iovec pages{reinterpret_cast<void*>(address),
-                        kHugePage};  // NOLINT(performance-no-int-to-ptr)
+      // NOLINTNEXTLINE(performance-no-int-to-ptr): an address in the other process
+      const iovec pages{reinterpret_cast<void*>(address), kHugePage};
       if (syscall(SYS_process_madvise, process.get(), &pages, 1, kMadvCollapse, 0) < 0 &&
           errno != EAGAIN && errno != ENOMEM && errno != EBUSY)
         return failure("MADV_COLLAPSE");

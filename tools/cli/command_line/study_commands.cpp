@@ -60,9 +60,9 @@ void add_sim(CLI::App& app, int& exit_code) {
   command.add_option("--policy", options->policy,
                      "pack, paper2011, a published planner such as sandpiper, or all to compare "
                      "them; default: that of the scenario");
-  command.add_option("--migration", options->migration,
-                     "auto, postcopy, precopy, none, "
-                     "ideal, or all (none, ideal, precopy and postcopy)");
+  command.add_option(
+      "--migration", options->migration,
+      "auto, postcopy, precopy, none, ideal, or all (none, ideal, precopy and postcopy)");
   command
       .add_option(
           "--set", options->set,
