@@ -21,7 +21,10 @@ namespace {
 Result<Kib> start_measuring(virDomainPtr domain, std::chrono::seconds period) {
   const auto facts =
       drivers::xml::read_domain(drivers::take_text(virDomainGetXMLDesc(domain, 0)).value_or(""));
-  if (!facts || facts->requirements.fills_memory.value_or(false) || !allows_changes(domain) ||
+  if (!facts || facts->requirements.fills_memory.value_or(false) ||
+      std::ranges::count(facts->requirements.blockers, actors::ports::BlockerKind::file_memory,
+                         &actors::ports::Blocker::kind) > 0 ||
+      !allows_changes(domain) ||
       virDomainStartDirtyRateCalc(domain, static_cast<int>(period.count()), 0) < 0)
     return Error{Errc::refused, "not measured"};
   return Kib{};

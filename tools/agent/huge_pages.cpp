@@ -1,6 +1,7 @@
 #include "tools/agent/huge_pages.h"
 
 #include <fcntl.h>
+#include <sys/mman.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
 #include <unistd.h>
@@ -21,15 +22,17 @@ constexpr std::uint64_t kSmallPage = 4 << 10, kHugePage = 2 << 20;
 constexpr int kMadvCollapse = 25;             // Debian 12's headers lack it
 constexpr reactor::Duration kStepTakes{700};  // less than the time between two answers of libvirt
 
-// proc(5): a page is present with bit 63, and mapped only here with bit 56. The page that stands
-// for all pages of zeros, and those of KSM, lack the second.
+// proc(5): a page is present with bit 63, and mapped only here with bit 56. A postcopy maps each
+// page of zeros to one shared page, and a real guest has some of those in most ranges.
 bool is_resident(int pagemap, std::uint64_t address) {
-  constexpr std::uint64_t kOwnPage = std::uint64_t{1} << 63U | std::uint64_t{1} << 56U;
   std::array<std::uint64_t, kHugePage / kSmallPage> pages{};
+  const auto with_bit = [&](unsigned bit) {
+    return std::ranges::count_if(pages,
+                                 [=](std::uint64_t page) { return (page >> bit & 1U) != 0; });
+  };
   const auto at = static_cast<off_t>(address / kSmallPage * sizeof(std::uint64_t));
   return pread(pagemap, pages.data(), sizeof pages, at) == sizeof pages &&
-         std::ranges::all_of(pages,
-                             [](std::uint64_t page) { return (page & kOwnPage) == kOwnPage; });
+         with_bit(63) == std::ssize(pages) && with_bit(56) >= std::ssize(pages) / 2;
 }
 
 // MADV_COLLAPSE itself ignores this setting.
@@ -63,12 +66,14 @@ AddressRanges split_mappings(const std::string& proc, std::int64_t pid) {
   return out;
 }
 
-// If Linux has no huge page free, or a page is busy, only this range stays as it is.
+// A range with a busy page stays as it is; Linux 6.1 then says EINVAL. Without a free huge page,
+// the step ends, because each further attempt would reclaim memory from other guests.
 reactor::Result<AddressRanges> collapse(const std::string& proc, std::int64_t pid,
                                         AddressRanges ranges, reactor::Duration time) {
   const auto failure = [](const char* call) {
     return reactor::Error{reactor::Errc::refused, std::string{call} + ": " + std::strerror(errno)};
   };
+  if (madvise(nullptr, 0, kMadvCollapse) < 0) return failure("MADV_COLLAPSE");
   const reactor::Fd process{static_cast<int>(syscall(SYS_pidfd_open, pid, 0))};
   if (process.get() < 0) return failure("pidfd_open");
   const reactor::Fd pagemap{
@@ -82,9 +87,9 @@ reactor::Result<AddressRanges> collapse(const std::string& proc, std::int64_t pi
     } else if (is_resident(pagemap.get(), address)) {
       // NOLINTNEXTLINE(performance-no-int-to-ptr): an address in the other process
       const iovec pages{reinterpret_cast<void*>(address), kHugePage};
-      if (syscall(SYS_process_madvise, process.get(), &pages, 1, kMadvCollapse, 0) < 0 &&
-          errno != EAGAIN && errno != ENOMEM && errno != EBUSY)
-        return failure("MADV_COLLAPSE");
+      if (syscall(SYS_process_madvise, process.get(), &pages, 1, kMadvCollapse, 0) >= 0) continue;
+      if (errno == ENOMEM) break;
+      if (errno != EAGAIN && errno != EINVAL && errno != EBUSY) return failure("MADV_COLLAPSE");
     }
   }
   return ranges;

@@ -22,8 +22,8 @@ using AddressRanges = std::vector<AddressRange>;
 /// The mappings that ask for huge pages, and have small ones. Blocks.
 AddressRanges split_mappings(const std::string& proc, std::int64_t pid);
 
-/// Joins the pages of each 2 MiB that the process has completely and for itself. So it allocates no
-/// memory, and keeps shared pages shared. Blocks for about `time`, and returns what is left to do.
+/// Joins the pages of each 2 MiB that has no hole, and of which the process has at least half for
+/// itself. So unused memory stays free. Blocks for about `time`, and returns what is left to do.
 /// Errors: refused (Linux before 6.1, missing rights, or the process is gone).
 reactor::Result<AddressRanges> collapse(const std::string& proc, std::int64_t pid,
                                         AddressRanges ranges, reactor::Duration time);
