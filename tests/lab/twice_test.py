@@ -9,7 +9,7 @@ from pool import PoolTest, needs_postcopy
 LINK_MBIT = 200  # a guest is copied in some 3 s: longer than it takes to stop its target's libvirtd
 HANGS_S = 10     # longer than keepalives wait (6 s)
 EMPTY_VM = """<domain type='qemu'><name>empty</name><memory unit='MiB'>32</memory>
-  <os><type arch='x86_64'>hvm</type></os><devices><controller type='usb' model='none'/></devices></domain>"""
+  <os><type arch='x86_64'>hvm</type></os><features><acpi/></features><devices><controller type='usb' model='none'/></devices></domain>"""
 
 
 class Twice(PoolTest):
