@@ -209,9 +209,7 @@ std::optional<Finding> on_target(const Move& move, const ResourceStatus& here) {
 std::optional<Finding> examine(const Move& move, const ResourceStatus& at_source) {
   if (!keeps_vm(move, at_source)) {
     auto finding = on_target(move, at_source);
-    const bool may_differ =
-        at_source.condition == Condition::replaced || at_source.condition == Condition::tainted;
-    if (finding || !may_differ) return finding;
+    if (finding || !may_differ(at_source.condition)) return finding;
   }
   return describe(problem_of(at_source.condition), at_source, move.source.host);
 }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "actors/base/text.h"
 #include "actors/policy/cloud_limits.h"
 #include "actors/policy/failover.h"
 
@@ -227,6 +228,12 @@ std::vector<Note> Consolidation::run(std::int64_t& turn) {
 Reason Consolidation::appraise(HostView& host) {
   if (const Instant at = pays_at(host); at > cluster_.now())
     return {.code = ReasonCode::drain_too_early, .clears_at = at};
+  for (const VmView* vm : cluster_.vms_on(host))
+    if (const Transfer& transfer = cluster_.transfer(*vm); !transfer.arrives(Motive::drain))
+      return {ReasonCode::drain_too_slow,
+              {transfer.dirty_s.count, transfer.link_s.count},
+              {},
+              as_name(vm->vm->name)};
   const Packer::Mark before = packer_.mark();
   if (!packer_.drain(host, std::nullopt)) return {ReasonCode::drain_impossible};
   Reason out = sum(ReasonCode::drain_costs, before);

@@ -10,11 +10,12 @@ using reactor::Instant;
 namespace {
 
 constexpr Duration kHour{3'600'000};
-constexpr Duration kShortWait{60'000};  // a VM always waits so long for its link
+constexpr Duration kShortWait{60'000};  // no copy overtakes a migration that ends within this time
 
-// True if nobody should wait for the migration, because it may hang.
+// True if nobody should wait for the migration, because it may hang. Its plan rests on the
+// figures of a host, which may be false.
 bool is_overdue(Instant now, const Migration& migration) {
-  return now - migration.began_at() > 4 * migration.plan().takes + kShortWait;
+  return now - migration.began_at() > std::min(4 * migration.plan().takes + kShortWait, kHour);
 }
 
 }  // namespace
@@ -85,8 +86,8 @@ LinkTurn link_turn(Instant now, const Pool& pool, const VmId& vm) {
     first_ends = std::min(first_ends, migration ? migration->time_left(now) : Duration{});
   }
   const bool urgent = actor.motive() == Motive::overload;
-  if (!urgent && (ahead == 0 || first_ends <= kShortWait))  // quicker
-    return ahead == 0 ? LinkTurn::copies : LinkTurn::waits;
+  // Most waiting VMs end here, without the work of a forecast.
+  if (!urgent && ahead > 0 && first_ends <= kShortWait) return LinkTurn::waits;
   Transfer transfer = transfer_of(pool, vm, &pool.hosts.at(actor.target()));
   const HostLoad& source = pool.hosts.at(actor.host()).load;
   const Mcores cpu = source.demand(vm).now, lack = source.demand().lack;

@@ -37,7 +37,7 @@ void Packer::undo(const Mark& mark) {
 // Only groups whose VMs may all move, and would arrive.
 std::vector<Packer::Group> Packer::groups_on(const HostView& host, Motive motive) {
   const auto may_move = [&](const VmView* vm) {
-    return vm->movable && cluster_.transfer(*vm).arrives() &&
+    return vm->movable && cluster_.transfer(*vm).arrives(motive) &&
            !(saves_power(motive) && keeps_in_place(cluster_.pool(), vm->id, motive));
   };
   std::vector<Group> out;

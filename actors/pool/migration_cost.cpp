@@ -15,7 +15,7 @@ constexpr std::int64_t kHotLossPct = 90, kColdLossPct = 20, kWorkingSetTakes = 3
 constexpr std::int64_t kCopyLossPct = 5;  // QEMU tracks each page that the guest writes
 constexpr std::int64_t kThrottledPasses = 4;
 constexpr std::int64_t kMinThrottlePct = 20, kMaxFirstThrottlePct = 80;  // the rate may be outdated
-constexpr std::int64_t kMbitOfStream = 2'500, kMaxStreams = 8;
+constexpr std::int64_t kMaxStreams = 8;
 constexpr Duration kMaxTime = std::chrono::hours{24};
 constexpr Kib kMaxSize{std::int64_t{1} << 36};  // a host can report any number
 constexpr Mcores kMaxCpu{4'000'000};
@@ -56,9 +56,9 @@ bool Transfer::converges() const {
   return dirty_s * 100 < link_s * kConvergesBelowPct;
 }
 
-bool Transfer::arrives() const {
-  const std::int64_t speed_pct = throttles ? 100 - ports::kMaxThrottlePct : 100;
-  return may_be_postcopy(mode) || dirty_s * speed_pct < link_s * kConvergesBelowPct;
+bool Transfer::arrives(Motive motive) const {
+  const std::int64_t max_pct = saves_power(motive) ? kMaxThrottleToSavePct : ports::kMaxThrottlePct;
+  return may_be_postcopy(mode) || converges() || (is_tuned && throttle_pct(*this) <= max_pct);
 }
 
 // An agent measures only what a guest writes. So the working set may be larger.
@@ -70,11 +70,16 @@ Transfer transfer_of(const Pool& pool, const VmId& vm, const Host* target) {
   const Kib per_core = writes.per_core_s > Kib{} ? writes.per_core_s : kUsualDirtyPerCore;
   const Mcores cpu = std::min(source.load.demand(vm).now, kMaxCpu);
   const auto move = pool.move_to(to, vm);
+  const MigrationMode mode = pool.vms.at(vm).qemu_differs ? MigrationMode::precopy
+                             : move                       ? safe_mode(*move)
+                                                          : pool.mode_of(vm);
+  const Kib link_s = pool.speed.between(source, to);
+  const Kib max_s = ports::kMib * pool.settings.migration.bandwidth_mib_s;
   return {memory,
           std::clamp(writes.working_set, memory * kMinWorkingSetPct / 100, memory),
           std::min(std::min(per_core, kMaxSize) * cpu.count / 1'000, memory),
-          pool.speed.between(source, to),
-          move ? safe_mode(*move) : pool.mode_of(vm),
+          max_s > Kib{} && mode != MigrationMode::postcopy ? std::min(link_s, max_s) : link_s,
+          mode,
           !pool.settings.manager && !follows_paper(pool.settings)};
 }
 
@@ -110,15 +115,15 @@ ports::MigrationMethod method_for(const Pool& pool, const VmId& vm, const Host& 
                                   MigrationMode mode) {
   ports::MigrationMethod out{mode};
   const Transfer transfer = transfer_of(pool, vm, &target);
-  if (!transfer.throttles) return out;
+  if (!transfer.is_tuned) return out;
   if (mode == MigrationMode::precopy)
     out.throttle_pct = std::clamp(throttle_pct(transfer), kMinThrottlePct, kMaxFirstThrottlePct);
   const Vm& known = pool.vms.at(vm);
   const bool may_grow = may_be_postcopy(mode) && transfer.memory < known.max_memory;
   const auto move = pool.move_to(target, vm);
   if (const auto mbit = link_mbit(pool.hosts.at(known.actor.host()), target);
-      mbit && move && !may_grow && allows_streams(*move, mode))
-    out.streams = std::clamp<std::int64_t>(*mbit / kMbitOfStream, 1, kMaxStreams);
+      mbit && move && !may_grow && !known.qemu_differs && allows_streams(*move, mode))
+    out.streams = std::min((*mbit + kMbitOfStream - 1) / kMbitOfStream, kMaxStreams);
   return out;
 }
 

@@ -6,6 +6,9 @@
 
 namespace actors {
 
+/// A move that only saves power is not worth a larger share of the guest's CPU.
+inline constexpr std::int64_t kMaxThrottleToSavePct = 50;
+
 /// What a migration has to send, and how fast it can.
 struct Transfer {
   Kib memory;       ///< in the first pass
@@ -14,12 +17,12 @@ struct Transfer {
   Kib link_s;       ///< what the link carries in a second, if nothing else uses it
   /// The methods that it may use.
   ports::MigrationMode mode = ports::MigrationMode::automatic;
-  bool throttles = true;  ///< nemuri can have QEMU slow the guest down
+  bool is_tuned = true;  ///< nemuri may ask for auto-converge and for several streams
 
   /// False: the passes of a precopy shrink too slowly.
   bool converges() const;
   /// False: nothing that nemuri may do brings the migration to an end.
-  bool arrives() const;
+  bool arrives(Motive motive) const;
 };
 /// No `target`: to a host that is like the VM's own.
 Transfer transfer_of(const Pool& pool, const VmId& vm, const Host* target = nullptr);

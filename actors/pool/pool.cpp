@@ -191,21 +191,23 @@ std::optional<std::int64_t> link_mbit(const Host& source, const Host& target) {
 // One migration that hangs must not make all others look too expensive.
 void MigrationSpeed::add(Kib sent, Duration took) {
   constexpr Kib kMax{std::int64_t{1} << 36};
+  constexpr std::int64_t kMaxRatio = 1'000'000'000;
   sent = std::min(sent, kMax);
   if (sent <= Kib{} || took <= Duration{}) return;
   if (sent_ > Kib{})
-    took = std::min(took, took_ * (4'000 * sent.count / sent_.count) / 1'000 + Duration{10'000});
+    took = std::min(took, took_ * std::min(4'000 * sent.count / sent_.count, kMaxRatio) / 1'000 +
+                              Duration{10'000});
   sent_ = sent_ * 7 / 8 + sent;
   took_ = took_ * 7 / 8 + std::min<Duration>(took, std::chrono::hours{24});
 }
 
-// One stream reaches about 10 Gbit/s.
+// A host can report any figure. If that made all moves look too expensive, none would correct it.
 Kib MigrationSpeed::between(const Host& source, const Host& target) const {
-  constexpr std::int64_t kKibOfMbit = 110, kUsualMbit = 1'000, kMaxMbitOfStream = 10'000;
+  constexpr std::int64_t kKibOfMbit = 110, kUsualMbit = 1'000, kMaxSlowdown = 50;
   const auto mbit = link_mbit(source, target);
-  if (took_ <= Duration{})
-    return {std::min(mbit.value_or(kUsualMbit), kMaxMbitOfStream) * kKibOfMbit};
-  const Kib measured = std::max(sent_ * 1'000 / took_.count(), Kib{1});
+  const Kib nominal{std::min(mbit.value_or(kUsualMbit), kMbitOfStream) * kKibOfMbit};
+  if (took_ <= Duration{}) return nominal;
+  const Kib measured = std::max(sent_ * 1'000 / took_.count(), nominal / kMaxSlowdown);
   return mbit ? std::min(measured, Kib{*mbit * kKibOfMbit}) : measured;
 }
 

@@ -204,6 +204,8 @@ struct Vm {
   std::optional<ports::VmRequirements> requirements;  ///< what its definition needs from a host
   HostId alternative;        ///< another host that can run it; if that host changes, check again
   std::int64_t unnamed = 0;  ///< number of samples in a row without this VM
+  /// By the last target check, its QEMU is not what the host would start now, as after an upgrade.
+  bool qemu_differs = false;
   // These two are about its last migration slot.
   bool switches_at_once = false;  ///< a postcopy was cheaper than a copy first
   bool shared_link = false;  ///< its migration was not alone, so it says nothing about the speed
@@ -216,7 +218,7 @@ struct Vm {
     archive("unnamed", self.unnamed)("alternative", self.alternative);
     archive("switches_at_once", self.switches_at_once)("shared_link", self.shared_link);
     archive("reclaimable_kib", self.reclaimable)("need_since", self.need_since);
-    archive("need_at", self.need_at);
+    archive("need_at", self.need_at)("qemu_differs", self.qemu_differs);
   }
 };
 
@@ -242,6 +244,9 @@ struct DeferredMove {
 
 /// The speed of the slower network card. None: an agent does not know that of its host.
 std::optional<std::int64_t> link_mbit(const Host& source, const Host& target);
+
+/// What one connection of a migration carries at most. Source: libvirt.md §8.
+inline constexpr std::int64_t kMbitOfStream = 10'000;
 
 /// How fast the last migrations were that had a link for themselves.
 class MigrationSpeed {

@@ -361,7 +361,7 @@ struct HostDomains {
 
 /// Statistics of a running precopy, from virDomainGetJobStats() on its source.
 struct MigrationProgress {
-  std::int64_t pass = 0;  ///< counts from 1; with auto-converge, new QEMUs count long passes twice
+  std::int64_t pass = 0;  ///< from 1; with auto-converge, QEMU 10 counts one at least each 5 s
   Kib sent{};             ///< in all passes together
   Kib remaining{};        ///< of this pass
   Kib dirty_s{};          ///< what the guest changed in each second of the pass before

@@ -31,7 +31,7 @@ constexpr bool may_be_postcopy(MigrationMode mode) {
 /// QEMU pauses the VM and ends a precopy when it can send the rest in this time.
 inline constexpr reactor::Duration kDefaultDowntime{300};
 /// Auto-converge takes this much more of the guest's CPU at each step, up to a limit.
-inline constexpr std::int64_t kThrottleStepPct = 20, kMaxThrottlePct = 99;
+inline constexpr std::int64_t kThrottleStepPct = 10, kMaxThrottlePct = 99;
 
 struct MigrationMethod {
   MigrationMode mode = MigrationMode::postcopy;

@@ -85,6 +85,10 @@ constexpr auto names(Condition) {
                     "local_device"sv, "local_network"sv, "stp"sv,         "stale_length"sv,
                     "deleted"sv,      "replaced"sv,      "tainted"sv};
 }
+/// True if a new QEMU on the target may differ from the one that runs the VM.
+constexpr bool may_differ(Condition condition) {
+  return condition == Condition::replaced || condition == Condition::tainted;
+}
 constexpr bool is_local_file(Condition condition) {
   return condition == Condition::local_file || condition == Condition::exported_file;
 }

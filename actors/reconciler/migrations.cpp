@@ -278,6 +278,7 @@ void Migrations::finish(const Migration& migration, Reason why) {
   if (arrived) pool_.inventory.arrive(id);
   close_operation(migration);
   if (arrived) {
+    vm.qemu_differs = false;
     const LoadHistory* history = pool_.history.find(id);
     target.load.came(id, history ? history->outlook() : Outlook{});
     const bool is_typical = vm.actor.state() == VmState::moving && !vm.shared_link &&
@@ -339,10 +340,15 @@ void Migrations::take(const input::Counted& event) {
   tell(event.stats.source, event.stats.vm, Counted{event.stats});
 }
 
+// A guest may become busy while it moves. QEMU may also take one step more than was planned.
 void Migrations::take(const input::ProgressRead& event) {
-  if (const Migration* migration = pool_.migration_of(event.vm);
-      migration && migration->plan().source == event.host)
-    tell(migration->plan().id, Progressed{event.progress});
+  const Migration* migration = pool_.migration_of(event.vm);
+  if (!migration || migration->plan().source != event.host) return;
+  const bool too_slow =
+      event.progress && saves_power(pool_.vms.at(event.vm).actor.motive()) &&
+      event.progress->throttle_pct > kMaxThrottleToSavePct + ports::kThrottleStepPct;
+  tell(migration->plan().id, Progressed{event.progress});
+  if (too_slow) cancel(event.vm, "the guest has become too busy for a move that only saves power");
 }
 
 void Migrations::take(const input::Searched& event) {

@@ -3,9 +3,11 @@
 #include <algorithm>
 #include <utility>
 
+#include "actors/base/text.h"
 #include "actors/policy/evacuation.h"
 #include "actors/policy/memory_moves.h"
 #include "actors/policy/rules.h"
+#include "actors/policy/tuning.h"
 #include "actors/pool/blockers.h"
 #include "actors/pool/inhibited.h"
 #include "actors/pool/memory.h"
@@ -300,15 +302,32 @@ bool Moves::take_slot(const VmId& id, const VmActor& vm, bool first_in_line) {
   if (!why_not) {
     const LinkTurn turn = link_turn(context_.now, pool_, id);
     pool_.vms.at(id).switches_at_once = turn == LinkTurn::switches;
-    if (turn == LinkTurn::waits)
+    if (turn == LinkTurn::waits) {
       why_not = Reason{awaits_link};
-    else if (!has_free_slot(pool_, vm))
+      if (vm.motive() == Motive::overload) free_link_for(id);
+    } else if (!has_free_slot(pool_, vm)) {
       why_not = Reason{no_slot};
+    }
   }
+  schedule(id, std::move(why_not));
+  return vm.slot() == Slot::held;
+}
+
+// No `why_not`: the VM gets its slot.
+void Moves::schedule(const VmId& id, std::optional<Reason> why_not) {
+  const VmActor& vm = pool_.vms.at(id).actor;
   const bool waits = why_not.has_value(), waited = vm.slot() == Slot::awaited;
   vms_.tell(id, Scheduled{std::move(why_not)});
   if (waits != waited) vms_.tell_admission(vm.target(), Deferred{id, waits});
-  return vm.slot() == Slot::held;
+}
+
+// A drain has no hurry, and a later review plans it again.
+void Moves::free_link_for(const VmId& id) {
+  for (const VmId& other : link_users(pool_, id))
+    if (const Migration* migration = pool_.migration_of(other);
+        migration && pool_.vms.at(other).actor.motive() == Motive::drain &&
+        migration->time_left(context_.now) > tuning::kShortestOverload)
+      migrations_.cancel(other, "an overload needs its link for " + as_name(pool_.name_of_vm(id)));
 }
 
 // Migrations that hang keep their slots. The VM's cool-down lets its target sleep again.
@@ -329,7 +348,11 @@ void Moves::start_or_refuse(const VmId& id) {
     return vms_.tell(id, Refused{*std::move(why)});
   if (const Inhibitor* one = keeps_in_place(pool_, id, vm.motive()))
     return vms_.tell(id, Refused{one->reason()});
-  if (const auto mode = checks_.check(id)) start(id, *mode);
+  const auto mode = checks_.check(id);
+  // The slot was for a postcopy, which may share its link. The check has shown that it must copy.
+  if (const Vm& known = pool_.vms.at(id); mode && known.switches_at_once && known.qemu_differs)
+    return schedule(id, Reason{awaits_link});
+  if (mode) start(id, *mode);
 }
 
 void Moves::start(const VmId& id, ports::MigrationMode mode) {
@@ -342,7 +365,10 @@ void Moves::start(const VmId& id, ports::MigrationMode mode) {
   known.shared_link = false;
   for (const VmId& other : link_users(pool_, id))
     known.shared_link = pool_.vms.at(other).shared_link = true;
-  if (known.switches_at_once && may_be_postcopy(mode)) mode = ports::MigrationMode::postcopy;
+  if (known.switches_at_once && mode == ports::MigrationMode::automatic) {
+    context_.report(id, vm.host(), {postcopy_chosen});
+    mode = ports::MigrationMode::postcopy;
+  }
   migrations_.begin(id, target, mode);
 }
 

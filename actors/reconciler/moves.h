@@ -58,6 +58,8 @@ class Moves {
   void follow_deferred();
 
   bool waits_for_balloons(const VmId& id) const;
+  void schedule(const VmId& id, std::optional<Reason> why_not);
+  void free_link_for(const VmId& id);
   bool take_slot(const VmId& id, const VmActor& vm, bool first_in_line);
   void start_or_refuse(const VmId& id);
   void start(const VmId& id, ports::MigrationMode mode);

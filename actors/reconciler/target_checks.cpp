@@ -23,6 +23,8 @@ std::optional<ports::MigrationMode> TargetChecks::check(const VmId& vm) {
     return std::nullopt;
   }
   record(check, std::nullopt);
+  pool_.vms.at(vm).qemu_differs = std::ranges::any_of(check.at_source->resources, ports::may_differ,
+                                                      &ports::ResourceStatus::condition);
   if (!verdict->no_postcopy) return verdict->mode;
   context_.report(vm, check.source, {.code = by_precopy, .detail = verdict->no_postcopy->what});
   return ports::MigrationMode::precopy;

@@ -207,7 +207,7 @@ VmActor::Next VmActor::busy_again(const Context& context) const {
 
 // A burst will pass, and a busy VM suffers most from a migration. If a burst turns out to be
 // steady, the policy must plan again, because the ticket may be for a lower load. The history
-// rounds loads, so it gets an eighth more.
+// keeps loads in steps of an eighth, so a steady one may look that much lower.
 VmActor::Next VmActor::judge_drain(const Context& context, const Measure& load) {
   const Mcores limit = threshold(context), average = load.average.value_or(Mcores{});
   const bool refused = refusal_.has_value();

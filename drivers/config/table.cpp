@@ -85,7 +85,7 @@ Table policies(actors::Settings& s) {
        "less."},
       {"pack.performance", count(s.pack_performance, 2, 1'000),
        "CPU time that a VM does not get costs this many times the energy that it would have "
-       "used. Higher: more hosts stay awake, and overloads are rarer. From about 100, one empty "
+       "used. Higher: more hosts stay awake, and overloads are rarer. From about 150, one empty "
        "host stays awake if hosts boot for minutes ([planner.md](planner.md))."},
       {"pack.overload_now", share(s.pack_overload_now_pct, 10, 100),
        "A host is overloaded if it uses this share of its CPU now, and its vCPUs wait for CPU or "
@@ -136,8 +136,7 @@ Table migration(actors::MigrationSettings& m, actors::FlappingSettings& f) {
       {"migration.mode", choice_of(m.mode),
        "`auto`: the memory moves first, and nemuri switches to postcopy only for an overload, or "
        "if the copy would not end ([migration.md](migration.md)). `precopy`: it never switches, "
-       "but "
-       "slows a busy guest down. `postcopy`: each VM continues on the target at once, and its "
+       "but slows a busy guest down. `postcopy`: each VM continues on the target at once, and its "
        "memory follows. With `paper2011`, `auto` means `postcopy`."},
       {"migration.max_parallel", NumberOrAuto{&m.max_parallel, 1, 10'000},
        "How many migrations run at the same time in the pool. Further migrations wait in a "

@@ -152,7 +152,8 @@ enum class FaultKind {
   controller_killed,  ///< the controller is killed; it restarts when the fault ends
   lease_lost,         ///< the controller is cut off from Redis; a standby takes over after 5 s
   shutdown_hangs,     ///< a shutdown of the host does not end before the fault does
-  switched_off        ///< a person shuts the host down, and switches it on when the fault ends
+  switched_off,       ///< a person shuts the host down, and switches it on when the fault ends
+  qemu_upgraded       ///< the host's VMs still run the QEMU from before an upgrade
 };
 constexpr auto names(FaultKind) {
   using namespace std::string_view_literals;
@@ -164,7 +165,8 @@ constexpr auto names(FaultKind) {
       "request_lost"sv,      "migration_stalled"sv, "migration_cut"sv,     "postcopy_broken"sv,
       "half_open"sv,         "half_told"sv,         "libvirtd_killed"sv,   "guest_off"sv,
       "host_crash"sv,        "storage_lost"sv,      "redis_gone"sv,        "redis_emptied"sv,
-      "controller_killed"sv, "lease_lost"sv,        "shutdown_hangs"sv,    "switched_off"sv};
+      "controller_killed"sv, "lease_lost"sv,        "shutdown_hangs"sv,    "switched_off"sv,
+      "qemu_upgraded"sv};
 }
 
 struct Fault {

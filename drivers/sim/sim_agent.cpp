@@ -197,6 +197,7 @@ void SimAgent::probe(const actors::CommandId& id, const actors::ports::Probe& pr
   if (probe.vm)
     result.resources.push_back(
         {.resource = {.id = kShare + ('/' + probe.vm->text()), .writable = true},
+         .condition = meets(FaultKind::qemu_upgraded) ? Condition::replaced : Condition::ok,
          .backend = kShare});
   const auto condition = meets(FaultKind::storage_lost) ? Condition::unavailable : Condition::ok;
   for (const actors::ports::Resource& resource : probe.resources)

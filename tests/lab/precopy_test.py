@@ -22,6 +22,10 @@ class Ends(PoolTest):
         self.replay()
         return done
 
+    def restart_agent(self, host):
+        self.lab("agent", host, "kill")
+        self.lab("agent", host, "start")
+
     def test_a_quiet_guest_is_never_in_postcopy(self):
         self.run_awake()
         self.assertEqual(self.arrives(self.migrate())["from"], "copying")
@@ -35,6 +39,24 @@ class Ends(PoolTest):
         self.wait(actor="migration", text="slower until it has arrived", after=raised)
         self.assertGreater(self.controller.status()["migrations"][0]["precopy"]["throttle_pct"], 0)
         self.assertEqual(self.arrives(mark, within=300)["from"], "copying")
+
+    def test_a_fast_link_gets_several_streams(self):
+        card = "/sys/devices/virtual/net/up0"
+        for host in ("h1", "h2"):
+            self.lab("in", host, "sh", "-c", f"cd {card} && mount -t tmpfs none {card} && cp address {card} && "
+                                             f"touch {card}/device && echo 25000 >{card}/speed")
+            self.addCleanup(self.restart_agent, host)
+            self.addCleanup(self.lab, "in", host, "umount", card)
+            self.restart_agent(host)
+        self.run_awake({"migration": {"mode": "precopy"}})
+        heal = self.slow_link("h1", LINK_MBIT)
+        self.lab.load("vm0", 30, 4, 8)
+        self.migrate()
+        connections = lambda: len(self.lab("in", "h1", "ss", "-Htn", "state", "established", "dport >= :49152 and dport <= :49215").splitlines())
+        until(lambda: connections() == 1 + 3, 30, "three streams run beside the main connection")
+        self.controller.command("migrate", "--cancel", "vm0")
+        heal()
+        self.assertEqual(self.arrives(self.migrate())["from"], "copying")
 
     @needs_postcopy
     def test_it_can_be_cancelled_and_the_next_one_switches(self):
