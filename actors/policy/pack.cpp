@@ -66,25 +66,54 @@ bool waits_for_a_boot(const VmViews& vms) {
   });
 }
 
+// An overload is expected to last as long again as it has so far. The more of the host's CPU is
+// lacking, the sooner it gets the full horizon.
+Duration horizon_of(const HostView& host, Duration age) {
+  const Mcores wait = std::min(host.host->load.latest_wait(), host.capacity);
+  const Duration by_size =
+      tuning::kPeakHorizon * wait.count / std::max<std::int64_t>(host.capacity.count, 1);
+  return std::clamp(std::max(age, by_size), tuning::kShortestOverload, tuning::kPeakHorizon);
+}
+
 // A wrong forecast must not keep a host overloaded, nor make it wait for a boot. So the search is
-// repeated without the history if it has found no place, or only a slow one.
-//
-// An overload that has just begun may be over in seconds. So it gets neither a boot nor a move that
-// pays only after hours.
-void end_overload(ClusterView& cluster, HostView& host, const Packer::Why& why) {
+// repeated without the history if it has found no place, or only a slow one. An overload that has
+// just begun may be over in seconds, so it gets no boot.
+void shed(ClusterView& cluster, HostView& host, Duration horizon, const Packer::Why& why) {
   const std::size_t before = cluster.steps();
   const VmViews vms = cluster.vms_on(host);
-  const bool lasts = has_high_average(cluster.pool(), *host.host);
-  Packer{cluster, Shortage::both}.relieve(host, Motive::overload, tuning::kPeakHorizon, why);
-  if (waits_for_a_boot(vms)) {
-    cluster.undo(before);
-    Packer{cluster, Shortage::present}.relieve_at_once(host, tuning::kPeakHorizon, why);
-    if (lasts)
-      Packer{cluster, Shortage::both}.relieve(host, Motive::overload, tuning::kPeakHorizon, why);
-  }
-  if (lasts && is_too_full(cluster, host))
-    Packer{cluster, Shortage::present}.relieve(host, Motive::overload, tuning::kLastResortHorizon,
-                                               why);
+  Packer{cluster, Shortage::both}.relieve(host, Motive::overload, horizon, why);
+  if (!waits_for_a_boot(vms)) return;
+  cluster.undo(before);
+  Packer{cluster, Shortage::present}.relieve_at_once(host, horizon, why);
+  if (has_high_average(cluster.pool(), *host.host))
+    Packer{cluster, Shortage::both}.relieve(host, Motive::overload, horizon, why);
+}
+
+// One move that ends the overload is made at once. Several must pay in the time that the overload
+// is likely to last, or a short peak of one large VM would send all small ones away.
+void end_overload(ClusterView& cluster, HostView& host, Duration age, const Packer::Why& why) {
+  const std::size_t before = cluster.steps();
+  shed(cluster, host, tuning::kPeakHorizon, why);
+  const Duration horizon = horizon_of(host, age);
+  const bool is_single = cluster.steps() == before + 1 && !is_too_full(cluster, host);
+  if (cluster.steps() == before || is_single || horizon == tuning::kPeakHorizon) return;
+  cluster.undo(before);
+  shed(cluster, host, horizon, why);
+}
+
+// Makes moves that pay only after hours, unless the overload may still be a short peak. Returns why
+// no VM leaves.
+std::optional<Reason> last_resort(ClusterView& cluster, HostView& host, Duration age,
+                                  const Packer::Why& why) {
+  const std::size_t before = cluster.steps();
+  const VmViews vms = cluster.vms_on(host);
+  Packer{cluster, Shortage::present}.relieve(host, Motive::overload, tuning::kLastResortHorizon,
+                                             why);
+  if (cluster.steps() == before) return why_none_left(cluster, host);
+  const Duration wait = tuning::kShortPeak * (waits_for_a_boot(vms) ? 2 : 1);
+  if (age >= wait) return std::nullopt;
+  cluster.undo(before);
+  return Reason{ReasonCode::peak_may_pass, {wait.count()}};
 }
 
 // Tickets are given in the order of the requests. So the VMs of a drain that have not begun give up
@@ -106,6 +135,15 @@ std::vector<Stay> give_way(ClusterView& cluster, const std::vector<Move>& moves)
                         .detail = as_name(pool.name_of_vm(urgent->vm))}});
     }
   return out;
+}
+
+// The plan counts the VMs of a drain as gone, although they may wait for their link for minutes.
+void end_drains_of_overloaded(const ClusterView& cluster, std::vector<Stay>& stays) {
+  const Pool& pool = cluster.pool();
+  for (const VmId& id : queued_to_leave(cluster))
+    if (const VmActor& vm = pool.vms.at(id).actor;
+        vm.motive() == Motive::drain && is_overloaded(pool, pool.hosts.at(vm.host())))
+      stays.push_back({id, {.code = ReasonCode::drain_overloaded, .about = vm.host().text}});
 }
 
 // After a restart, the hosts learn what the saved histories expect only at the end of a slot.
@@ -208,12 +246,13 @@ Terms Pack::terms(const Pool& pool, const Host& host) const {
 
 Plan Pack::plan(ClusterView& cluster) {
   Plan plan{.stays = needless_moves(cluster, cluster.settings().pack_overload_average_pct)};
+  end_drains_of_overloaded(cluster, plan.stays);
   if (!plan.stays.empty()) return plan;
   for (const Host* host : cluster.scope().hosts) {
     if (is_overloaded(cluster.pool(), *host))
       relieve(cluster, *host, plan);
-    else if (!stuck_.empty())
-      stuck_.erase(host->name());
+    else if (!overloads_.empty())
+      overloads_.erase(host->name());
   }
   if (cluster.steps() == 0 && cluster.now() < review_at_) return plan;
   if (cluster.steps() == 0) review(cluster, plan);
@@ -225,25 +264,28 @@ Plan Pack::plan(ClusterView& cluster) {
 
 void Pack::relieve(ClusterView& cluster, const Host& host, Plan& plan) {
   const Pool& pool = cluster.pool();
-  Stuck& stuck = stuck_[host.name()];
-  if (cluster.now() >= stuck.retry_at) {
+  Overload& overload = overloads_.try_emplace(host.name(), cluster.now()).first->second;
+  if (cluster.now() >= overload.retry_at) {
     HostView& view = *cluster.find(host);
     const std::size_t before = cluster.steps();
+    const Duration age = cluster.now() - overload.since;
     const Packer::Why why = [&](const VmView& vm) { return why_it_leaves(pool, host, vm.id); };
-    stuck = {cluster.now() + tuning::kReliefInterval, why_in_doubt(pool, host.name())};
-    if (!stuck.why && is_too_full(cluster, view)) {
-      end_overload(cluster, view, why);
+    overload.retry_at = cluster.now() + tuning::kReliefInterval;
+    overload.why = why_in_doubt(pool, host.name());
+    if (!overload.why && is_too_full(cluster, view)) {
+      end_overload(cluster, view, age, why);
+      // What a host still lacks is known only when its VMs have left.
       if (cluster.steps() == before && host.use.leaving.empty() && has_high_average(pool, host))
-        stuck.why = why_none_left(cluster, view);
+        overload.why = last_resort(cluster, view, age, why);
     }
   }
-  if (stuck.why) plan.notes.push_back({host.name(), *stuck.why});
+  if (overload.why) plan.notes.push_back({host.name(), *overload.why});
 }
 
 void Pack::review(ClusterView& cluster, Plan& plan) {
   const Instant now = cluster.now();
   if (!began_) began_ = now;
-  std::erase_if(stuck_,
+  std::erase_if(overloads_,
                 [&](const auto& host) { return !cluster.pool().hosts.contains(host.first); });
   observe_growth(cluster);
   rebalance(cluster);

@@ -18,18 +18,17 @@ class Pack final : public Policy {
                                 const Host& to) const override;
 
   static void fields(auto& archive, auto& self) {
-    archive("stuck", self.stuck_)("review_at", self.review_at_)("began", self.began_);
+    archive("overloads", self.overloads_)("review_at", self.review_at_)("began", self.began_);
     archive("next_drain", self.next_drain_)("growth", self.growth_)("headroom", self.headroom_);
     archive("roomy_since", self.roomy_since_);
   }
 
  private:
-  /// An overload for which the last search found nothing.
-  struct Stuck {
-    reactor::Instant retry_at{};
-    std::optional<Reason> why{};
+  struct Overload {
+    reactor::Instant since{}, retry_at{};
+    std::optional<Reason> why{};  ///< the last search has found nothing
     static void fields(auto& archive, auto& self) {
-      archive("retry_at", self.retry_at)("why", self.why);
+      archive("since", self.since)("retry_at", self.retry_at)("why", self.why);
     }
   };
 
@@ -37,7 +36,7 @@ class Pack final : public Policy {
   void review(ClusterView& cluster, Plan& plan);
   void observe_growth(ClusterView& cluster);
 
-  std::map<HostId, Stuck> stuck_;
+  std::map<HostId, Overload> overloads_;
   reactor::Instant review_at_{};  ///< when the whole pool is looked at again
   std::optional<reactor::Instant> began_;
   std::optional<reactor::Instant> roomy_since_;  ///< see could_end_balloons()

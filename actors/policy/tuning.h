@@ -20,10 +20,11 @@ inline constexpr Duration kPeakHorizon = 5min;  // planetlab_equal
 inline constexpr Duration kRepeatedPeakHorizon = 1h;  // planetlab_equal
 /// The same for an overload that nothing cheaper has ended. Almost any move pays then.
 inline constexpr Duration kLastResortHorizon = 12h;  // pack_test.cpp
+/// An overload gets the last resort after this time, and a boot as last resort after twice as long.
+inline constexpr Duration kShortPeak = 1min;  // huge_vm_short_peaks
 /// A full host is overloaded at once if its vCPUs wait for this share of its CPU.
 inline constexpr std::int64_t kWaitPct = 10;  // large_overload
-/// An overload is expected to last as long again as it has so far, but at least for this time. VMs
-/// share a link only if that pays within it.
+/// An overload is expected to last as long again as it has so far, but at least for this time.
 inline constexpr Duration kShortestOverload = 40s;  // large_overload, huge_vm
 /// A VM that is alone on its host moves only if it lacks this share of the host's CPU.
 inline constexpr std::int64_t kLoneVmLackPct = 5;

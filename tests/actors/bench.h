@@ -176,6 +176,12 @@ struct Bench {
     return proposals_of(relieve_memory(cluster));
   }
 
+  /// The policy has seen the pool as it is now, so long ago.
+  void has_lasted(Duration time) {
+    ClusterView cluster{kNow - time, pool, {.hosts = pool.in_order()}};
+    policy->plan(cluster);
+  }
+
   /// The policy does not remember this plan.
   std::vector<Proposal> plan(Instant now = kNow) const {
     ClusterView cluster{now, pool, {.hosts = pool.in_order()}};

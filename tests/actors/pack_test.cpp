@@ -11,13 +11,14 @@ namespace {
 
 const HostId kFirst{"h1"}, kSecond{"h2"}, kThird{"h3"};
 
-/// h1 at 95 %: `a` uses 0.6 cores, `b` 0.35, and `idle` nothing.
+/// h1 has been at 95 % for five minutes: `a` uses 0.6 cores, `b` 0.35, and `idle` nothing.
 Bench full_host() {
   Bench bench{std::make_unique<Pack>()};
   bench.add(kFirst);
   bench.vm("a", kFirst, 600);
   bench.vm("b", kFirst, 350);
   bench.vm("idle", kFirst, 0);
+  bench.has_lasted(5min);
   return bench;
 }
 

@@ -79,7 +79,7 @@ TEST_CASE("migration: a copy that would not end switches after its first pass") 
 
 TEST_CASE("migration: without postcopy, the downtime rises first, and then the guest is slowed") {
   for (const auto& [mode, label] : {std::pair{"precopy", ""}, std::pair{"auto", "postcopy=no"}}) {
-    Pool pool{writer(200, label), {{"conf.migration.mode", mode}}};
+    Pool pool{writer(100, label), {{"conf.migration.mode", mode}}};
     pool.run_until(1h);
     REQUIRE(pool.moves.size() == 1);
     CHECK((pool.moves[0].completed && pool.moves[0].postcopy == 0s));
@@ -98,6 +98,78 @@ TEST_CASE("migration: an overload does not wait for the long copy of a drain") {
   pool.run_until(8min);
   CHECK(std::ranges::count(pool.moves, true, &MigrationRecord::completed) >= 2);
   CHECK(pool.sim.models().migrator().migrating(0));
+}
+
+TEST_CASE("migration: no guest is slowed down by more than half only to save power") {
+  Pool pool{writer(200), {{"conf.migration.mode", "precopy"}}};
+  pool.run_until(1h);
+  CHECK(pool.moves.empty());
+}
+
+TEST_CASE("migration: a drain is given up if its guest becomes so busy") {
+  Pool pool{
+      "  - {name: db, on: second, vcpus: 8, memory: 8GiB, dirty_mb_s: 100, load: [{at: 0s, cpu: "
+      "1%}, {at: 1m, cpu: 800%}]}\n",
+      {{"conf.migration.mode", "precopy"}}};
+  pool.run_until(10min);
+  CHECK(pool.said("too busy for a move that only saves power"));
+  CHECK_FALSE(pool.said("80 % slower"));
+  CHECK_FALSE(pool.moves.at(0).completed);
+}
+
+TEST_CASE("migration: an overload ends the drain of its host, and takes its link") {
+  Pool pool{
+      "  - {name: huge, on: second, memory: 128GiB, load: [{at: 0s, cpu: 1%}]}\n"
+      "  - {name: 'vm{n}', count: 5, on: second, vcpus: 8, memory: 2GiB, dirty_mb_s: 20, load: "
+      "[{at: "
+      "0s, cpu: 1%}, {at: 215s, cpu: 800%}]}\n",
+      {{"conf.migration.mode", "precopy"}}};
+  pool.run_until(220s);
+  CHECK(pool.said("no longer moves to save power: second is overloaded"));
+  pool.run_until(7min);
+  CHECK(pool.said("an overload needs its link"));
+  CHECK(std::ranges::count(pool.moves, true, &MigrationRecord::completed) >= 2);
+}
+
+TEST_CASE("overload: small VMs leave only when a small overload has lasted, and the tail says so") {
+  const auto peak = [](const std::string& end) {
+    return "  - {name: db, on: first, vcpus: 12, memory: 128GiB, load: [{at: 0s, cpu: 100%}, {at: "
+           "1m, cpu: 1100%}, {at: " +
+           end +
+           ", cpu: 100%}]}\n"
+           "  - {name: 'web{n}', count: 10, on: first, vcpus: 2, memory: 4GiB, load: [{at: 0s, "
+           "cpu: 60%}]}\n";
+  };
+  const std::vector<Override> fast{{"link.bandwidth_mb_s", "1250"},
+                                   {"hosts.second.verify", "command"}};
+  Pool passes{peak("105s"), fast}, lasts{peak("1h"), fast};
+  passes.run_until(5min);
+  CHECK(passes.moves.empty());
+  CHECK(passes.said("VMs leave if it lasts for 1 min"));
+  lasts.run_until(5min);
+  CHECK(lasts.moves.at(0).began < 125s);
+}
+
+TEST_CASE(
+    "migration: after an upgrade of QEMU, the VMs of an overload copy in turn, in one stream") {
+  const std::string vms =
+      "  - {name: 'vm{n}', count: 12, on: first, vcpus: 4, memory: 8GiB, dirty_mb_s: 5, load: "
+      "[{at: "
+      "0s, cpu: 40%}, {at: 30s, cpu: 400%}]}\n";
+  const std::vector<Override> fast{{"link.bandwidth_mb_s", "5000"},
+                                   {"hosts.second.may_sleep", "false"}};
+  Pool before{vms, fast};
+  before.run_until(2min);
+  REQUIRE(before.moves.at(1).began < before.moves.at(0).ended);
+
+  Pool pool{vms + "faults: [{kind: qemu_upgraded, host: first, at: 0s}]\n", fast};
+  pool.run_until(2min);
+  REQUIRE(pool.moves.size() >= 2);
+  for (std::size_t i = 0; i < pool.moves.size(); ++i) {
+    CHECK((pool.moves[i].completed && pool.moves[i].postcopy == 0s));
+    CHECK(pool.moves[i].ended - pool.moves[i].began > 6s);  // 8 GiB at 10 Gbit/s
+    if (i > 0) CHECK(pool.moves[i].began + 100ms >= pool.moves[i - 1].ended);
+  }
 }
 
 TEST_CASE("migration: a link that is faster than one stream gets several") {
