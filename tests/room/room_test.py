@@ -203,7 +203,8 @@ class Room(unittest.TestCase):
 
     def test_9_an_overload_moves_it(self):
         room("order", "srv1", "vm1", "load", "100", "1")
-        on("srv1", "echo 'capacity-cores = 0.3' >/etc/nemuri/agent.ini; systemctl restart nemuri-agent; nemuri pool resume")
+        on("srv1", "sed -i 's/^capacity-cores = .*/capacity-cores = 0.3/' /etc/nemuri/agent.ini")
+        on("srv1", "systemctl restart nemuri-agent; nemuri pool resume")
         begun = self.said(actor="vm", name="vm1", text="srv1 is overloaded")
         self.said(begun, actor="migration", name="vm1", to="complete")
         self.runs_well_on("srv2")
