@@ -2,11 +2,15 @@
 #include "tools/agent/huge_pages.h"
 
 #include <doctest/doctest.h>
+#include <fcntl.h>
 #include <sys/mman.h>
+#include <sys/prctl.h>
 #include <unistd.h>
 
 #include <cstring>
 #include <fstream>
+
+#include "reactor/fd.h"
 
 using namespace tools::agent;
 
@@ -33,7 +37,7 @@ TEST_CASE("huge pages: full ranges are joined, also with a page of zeros; unused
   void* all = mmap(nullptr, 6 * kHuge, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
   const std::uint64_t begin = (reinterpret_cast<std::uint64_t>(all) / kHuge + 1) * kHuge;
   auto* memory = reinterpret_cast<char*>(begin);
-  madvise(memory, 4 * kHuge, MADV_NOHUGEPAGE);  // as QEMU does during a postcopy
+  REQUIRE(prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0) == 0);  // or khugepaged may fill the holes
   std::memset(memory, 1, 4 * kHuge);
   madvise(memory + 2 * kHuge, kSmall, MADV_DONTNEED);
   const auto zeros = [](char* at, std::uint64_t size) {
@@ -43,18 +47,21 @@ TEST_CASE("huge pages: full ranges are joined, also with a page of zeros; unused
   };
   zeros(memory + kHuge, kSmall);
   zeros(memory + 3 * kHuge, kHuge - kSmall);
-  const std::int64_t before = figure_of(begin, "Anonymous:");
-  const AddressRange range{begin, begin + 4 * kHuge};
-  const bool has_huge_pages = madvise(memory, 4 * kHuge, MADV_HUGEPAGE) == 0;
+  const reactor::Fd pagemap{open("/proc/self/pagemap", O_RDONLY | O_CLOEXEC)};
+  for (std::uint64_t n = 0; n < 4; ++n)
+    CHECK(is_resident(pagemap.get(), begin + n * kHuge) == (n < 2));
+  const AddressRange range{begin, begin + 2 * kHuge};
+  const bool has_huge_pages = madvise(memory, 2 * kHuge, MADV_HUGEPAGE) == 0;
   if (has_huge_pages) CHECK(std::ranges::count(split_mappings("/proc", getpid()), range) == 1);
 
+  madvise(memory + 2 * kHuge, 2 * kHuge, MADV_NOHUGEPAGE);
+  REQUIRE(prctl(PR_SET_THP_DISABLE, 0, 0, 0, 0) == 0);
   constexpr int kMadvCollapse = 25;
   if (geteuid() == 0 && madvise(nullptr, 0, kMadvCollapse) == 0) {
     const auto left = collapse("/proc", getpid(), {range}, std::chrono::minutes{1});
     REQUIRE_MESSAGE(left.ok(), left.error().detail);
     CHECK(left.value().empty());
     CHECK(figure_of(begin, "AnonHugePages:") == 2 * 2'048);
-    CHECK(figure_of(begin, "Anonymous:") == before + 4);
   } else {
     MESSAGE("skipped: this needs root and Linux 6.1");
   }

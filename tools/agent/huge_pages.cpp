@@ -19,8 +19,28 @@ namespace tools::agent {
 namespace {
 
 constexpr std::uint64_t kSmallPage = 4 << 10, kHugePage = 2 << 20;
+constexpr int kMaxTries = 5;
 constexpr int kMadvCollapse = 25;             // Debian 12's headers lack it
 constexpr reactor::Duration kStepTakes{700};  // less than the time between two answers of libvirt
+
+// False: errno says why not. EAGAIN means that a page was locked or in transit for a moment.
+bool join_pages(int process, std::uint64_t address) {
+  // NOLINTNEXTLINE(performance-no-int-to-ptr): an address in the other process
+  const iovec pages{reinterpret_cast<void*>(address), kHugePage};
+  for (int tries = 1;; ++tries) {
+    if (syscall(SYS_process_madvise, process, &pages, 1, kMadvCollapse, 0) >= 0) return true;
+    if (errno != EAGAIN || tries == kMaxTries) return false;
+  }
+}
+
+// MADV_COLLAPSE itself ignores this setting.
+bool allows_huge_pages(const std::string& sys) {
+  const auto setting = read_file(sys + "/kernel/mm/transparent_hugepage/enabled");
+  return setting && setting->find("[never]") == std::string::npos &&
+         sysconf(_SC_PAGESIZE) == kSmallPage;
+}
+
+}  // namespace
 
 // proc(5): a page is present with bit 63, and mapped only here with bit 56. A postcopy maps each
 // page of zeros to one shared page, and a real guest has some of those in most ranges.
@@ -34,15 +54,6 @@ bool is_resident(int pagemap, std::uint64_t address) {
   return pread(pagemap, pages.data(), sizeof pages, at) == sizeof pages &&
          with_bit(63) == std::ssize(pages) && with_bit(56) >= std::ssize(pages) / 2;
 }
-
-// MADV_COLLAPSE itself ignores this setting.
-bool allows_huge_pages(const std::string& sys) {
-  const auto setting = read_file(sys + "/kernel/mm/transparent_hugepage/enabled");
-  return setting && setting->find("[never]") == std::string::npos &&
-         sysconf(_SC_PAGESIZE) == kSmallPage;
-}
-
-}  // namespace
 
 // QEMU marks a guest's memory with MADV_HUGEPAGE, which shows as the flag `hg`.
 AddressRanges split_mappings(const std::string& proc, std::int64_t pid) {
@@ -85,9 +96,7 @@ reactor::Result<AddressRanges> collapse(const std::string& proc, std::int64_t pi
     if (address >= ranges.back().end) {
       ranges.pop_back();
     } else if (is_resident(pagemap.get(), address)) {
-      // NOLINTNEXTLINE(performance-no-int-to-ptr): an address in the other process
-      const iovec pages{reinterpret_cast<void*>(address), kHugePage};
-      if (syscall(SYS_process_madvise, process.get(), &pages, 1, kMadvCollapse, 0) >= 0) continue;
+      if (join_pages(process.get(), address)) continue;
       if (errno == ENOMEM) break;
       if (errno != EAGAIN && errno != EINVAL && errno != EBUSY) return failure("MADV_COLLAPSE");
     }

@@ -22,8 +22,12 @@ using AddressRanges = std::vector<AddressRange>;
 /// The mappings that ask for huge pages, and have small ones. Blocks.
 AddressRanges split_mappings(const std::string& proc, std::int64_t pid);
 
-/// Joins the pages of each 2 MiB that has no hole, and of which the process has at least half for
-/// itself. So unused memory stays free. Blocks for about `time`, and returns what is left to do.
+/// True if the 2 MiB at `address` have no hole, and the process has at least half of them for
+/// itself. `pagemap`: its open file /proc/PID/pagemap.
+bool is_resident(int pagemap, std::uint64_t address);
+
+/// Joins the pages of each 2 MiB that is resident, so unused memory stays free. Blocks for about
+/// `time`, and returns what is left to do.
 /// Errors: refused (Linux before 6.1, missing rights, or the process is gone).
 reactor::Result<AddressRanges> collapse(const std::string& proc, std::int64_t pid,
                                         AddressRanges ranges, reactor::Duration time);
