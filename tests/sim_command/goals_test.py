@@ -102,8 +102,10 @@ class Goals(unittest.TestCase):
         median = self.office(*LARGER)
         self.assertLessEqual(median("energy_j") / 3.6e6, 114)
         self.assertLessEqual(median("migrations"), 300)
-        self.assertLessEqual(median("lost_cpu_s"), 1600)
-        self.assertLess(median("lost_cpu_s"), self.office(*LARGER, "conf.migration.mode=postcopy")("lost_cpu_s") / 2)
+        self.assertLessEqual(median("lost_cpu_s"), 1500)
+        settings = (word for one in (f"trace={OFFICE}-cpu.csv.gz", *LARGER) for word in ("--set", one))
+        by_postcopy = simulate("office", "--policy", "pack", "--migration", "postcopy", "--no-baselines", *settings)[0]
+        self.assertLess(median("lost_cpu_s"), by_postcopy["lost_cpu_s"] / 2)
 
     @unittest.skipUnless(TRACES, "NEMURI_TRACES names no folder")
     def test_office_without_s3(self):
