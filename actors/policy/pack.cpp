@@ -89,14 +89,15 @@ void shed(ClusterView& cluster, HostView& host, Duration horizon, const Packer::
     Packer{cluster, Shortage::both}.relieve(host, Motive::overload, horizon, why);
 }
 
-// One move that ends the overload is made at once. Several must pay in the time that the overload
+// A few moves that end the overload are made at once. More must pay in the time that the overload
 // is likely to last, or a short peak of one large VM would send all small ones away.
 void end_overload(ClusterView& cluster, HostView& host, Duration age, const Packer::Why& why) {
   const std::size_t before = cluster.steps();
   shed(cluster, host, tuning::kPeakHorizon, why);
   const Duration horizon = horizon_of(host, age);
-  const bool is_single = cluster.steps() == before + 1 && !is_too_full(cluster, host);
-  if (cluster.steps() == before || is_single || horizon == tuning::kPeakHorizon) return;
+  const std::size_t moves = cluster.steps() - before;
+  const bool few_suffice = moves <= tuning::kMovesAtOnce && !is_too_full(cluster, host);
+  if (moves == 0 || few_suffice || horizon == tuning::kPeakHorizon) return;
   cluster.undo(before);
   shed(cluster, host, horizon, why);
 }

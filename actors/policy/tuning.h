@@ -24,6 +24,8 @@ inline constexpr Duration kLastResortHorizon = 12h;  // pack_test.cpp
 inline constexpr Duration kShortPeak = 1min;  // huge_vm_short_peaks
 /// A full host is overloaded at once if its vCPUs wait for this share of its CPU.
 inline constexpr std::int64_t kWaitPct = 10;  // large_overload
+/// So many moves may end an overload at once, although it may be a short peak.
+inline constexpr std::size_t kMovesAtOnce = 2;  // planetlab_equal, huge_vm_short_peaks
 /// An overload is expected to last as long again as it has so far, but at least for this time.
 inline constexpr Duration kShortestOverload = 40s;  // large_overload, huge_vm
 /// A VM that is alone on its host moves only if it lacks this share of the host's CPU.

@@ -150,6 +150,17 @@ TEST_CASE("overload: small VMs leave only when a small overload has lasted, and 
   CHECK(lasts.moves.at(0).began < 125s);
 }
 
+TEST_CASE("overload: two moves that end a small overload are made at once") {
+  Pool pool{
+      "  - {name: 'jump{n}', count: 3, on: first, vcpus: 4, memory: 8GiB,\n"
+      "     load: [{at: 0s, cpu: 105%}, {at: 1m, cpu: 400%}]}\n"
+      "  - {name: 'calm{n}', count: 21, on: first, vcpus: 4, memory: 8GiB,\n"
+      "     load: [{at: 0s, cpu: 105%}]}\n",
+      {{"hosts.first.cores", "32"}, {"hosts.second.may_sleep", "false"}}};
+  pool.run_until(5min);
+  CHECK(pool.moves.at(0).began < 65s);
+}
+
 TEST_CASE(
     "migration: after an upgrade of QEMU, the VMs of an overload copy in turn, in one stream") {
   const std::string vms =
