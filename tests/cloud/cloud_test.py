@@ -143,7 +143,9 @@ class Cloud(PoolTest):
     def test_05_a_new_server_starts_and_a_host_wakes_to_keep_room_for_a_burst(self):
         """The burst is that of a and b. Their host has room for four servers."""
         time.sleep(max(0, self.booted + BURST_TAKES - time.monotonic()))
+        self.controller.command("pool", "pause")  # an emulated boot overloads its host, which would wake another one first
         self.boot("c")
+        self.controller.command("pool", "resume")
         reserve = self.said(actor="host", to="waking", text="reserve")
         self.said(reserve, name=reserve["name"], text="uncordoned")
 
