@@ -14,7 +14,7 @@ class Paper(PoolTest):
         """Returns the line in which the busy vm0 has arrived on the server node."""
         hosts = [{**host, "role": "server" if host["may_sleep"] else "warehouse"} for host in self.lab.equal_hosts(awake=1)]
         self.run_pool({"policy": "paper2011", "hosts": hosts, "hold": {"default": hold, "warehouse": "4s"},
-                       "paper2011": {"overload_threshold": "50%", "min_relief": "15%", "return_threshold": "25%"},
+                       "paper2011": {"overload_threshold": "50%", "min_relief": "15%"}, "return_threshold": "25%",
                        "admission": {"max_cpu": "45%"}})
         self.settled()
         mark = self.tail.mark()
