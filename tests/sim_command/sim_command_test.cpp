@@ -92,6 +92,8 @@ TEST_CASE("sim: a run leaves a table, a summary, its seconds, a journal and a re
                                       "eliminated_pct",
                                       "lost_cpu_s",
                                       "migrations",
+                                      "postcopies",
+                                      "postcopy_s",
                                       "hosts_on_mean",
                                       "downtime_ms_p99",
                                       "slatah_pct",
@@ -140,7 +142,8 @@ struct WhatIf {
 WhatIf simulated_again(const Workspace& workspace) {
   const Ended ended = workspace.run("replay --file result/journal.ndjson --what-if");
   REQUIRE_MESSAGE(ended.code == 0, ended.errors);
-  std::istringstream row{ended.out.substr(ended.out.find("\npostcopy"))};
+  const std::string recorded_mode = workspace.runs("result")[0]["migration"];
+  std::istringstream row{ended.out.substr(ended.out.find("\n" + recorded_mode))};
   std::string mode, energy, saved, avoidable, lost;
   WhatIf out;
   row >> mode >> energy >> saved >> avoidable >> lost >> out.migrations >> out.hosts_on;
