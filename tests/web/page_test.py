@@ -47,9 +47,9 @@ class Web(RunningPool):
         moved = until(lambda: [row for row in browser.run(rows) if " moved " in row], "a row shows the migration")
         self.assertRegex(moved[-1], r"vm \w+ moved (srv\d) → srv\d leaves \1, so that the host can sleep$")
         self.assertIn("host srv0 unreachable → awake", " ".join(browser.run(rows)))
-        self.assertNotIn("switched", " ".join(browser.run(rows)))
+        self.assertNotIn("preparing → copying", " ".join(browser.run(rows)))
         browser.run("document.querySelectorAll('.journey summary').forEach(row => row.click())")
-        self.assertRegex(" ".join(browser.run(rows)), "copying → switched.*resumed → complete")
+        self.assertRegex(" ".join(browser.run(rows)), "preparing → copying.*copying → complete")
 
     def check_the_row_of_a_broken_migration(self, browser):
         def row_after(actor, before, after, text):
