@@ -75,8 +75,9 @@ std::vector<VmId> link_users(const Pool& pool, const VmId& vm) {
 }
 
 LinkTurn link_turn(Instant now, const Pool& pool, const VmId& vm) {
-  if (follows_paper(pool.settings)) return LinkTurn::copies;
   const VmActor& actor = pool.vms.at(vm).actor;
+  const LinkTurn if_busy =
+      pool.hosts.at(actor.host()).terms.takes_turns ? LinkTurn::waits : LinkTurn::copies;
   std::int64_t ahead = 0;
   Duration first_ends = Duration::max();
   for (const VmId& other : link_users(pool, vm)) {
@@ -87,7 +88,7 @@ LinkTurn link_turn(Instant now, const Pool& pool, const VmId& vm) {
   }
   const bool urgent = actor.motive() == Motive::overload;
   // Most waiting VMs end here, without the work of a forecast.
-  if (!urgent && ahead > 0 && first_ends <= kShortWait) return LinkTurn::waits;
+  if (!urgent && ahead > 0 && first_ends <= kShortWait) return if_busy;
   Transfer transfer = transfer_of(pool, vm, &pool.hosts.at(actor.target()));
   const HostLoad& source = pool.hosts.at(actor.host()).load;
   const Mcores cpu = source.demand(vm).now, lack = source.demand().lack;
@@ -99,7 +100,7 @@ LinkTurn link_turn(Instant now, const Pool& pool, const VmId& vm) {
   const bool overtakes =
       first_ends > std::max(kShortWait, cost_of(transfer, transfer.mode).takes) &&
       transfer.converges();
-  return ahead == 0 || overtakes ? LinkTurn::copies : LinkTurn::waits;
+  return ahead == 0 || overtakes ? LinkTurn::copies : if_busy;
 }
 
 }  // namespace actors

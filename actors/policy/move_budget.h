@@ -34,6 +34,7 @@ enum class LinkTurn {
 };
 /// Copies take turns on a link, because each would be slower and might not converge. But a VM need
 /// not wait for a much longer migration, and the postcopies of an overload may all begin at once.
+/// Without Terms::takes_turns, no VM waits.
 LinkTurn link_turn(reactor::Instant now, const Pool& pool, const VmId& vm);
 
 }  // namespace actors

@@ -242,6 +242,7 @@ Terms Pack::terms(const Pool& pool, const Host& host) const {
   Terms out = Policy::terms(pool, host);
   out.stay.returns = ReturnRule::refuses;
   out.admission.tickets = pool.settings.tickets.value_or(tuning::kTickets);
+  out.takes_turns = true;
   return out;
 }
 

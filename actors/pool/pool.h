@@ -43,9 +43,11 @@ struct Occupancy {
 struct Terms {
   StayTerms stay;
   AdmissionLimits admission;
-  bool spare = true;  ///< may stay awake while empty, for power.reserve_hosts
+  bool spare = true;         ///< may stay awake while empty, for power.reserve_hosts
+  bool takes_turns = false;  ///< a VM that leaves waits for other copies on its link (link_turn)
   static void fields(auto& archive, auto& self) {
     archive("stay", self.stay)("admission", self.admission)("spare", self.spare);
+    archive("takes_turns", self.takes_turns);
   }
 };
 
