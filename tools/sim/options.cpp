@@ -47,12 +47,15 @@ std::string list(const T& names) {
   return fmt::format("{}", fmt::join(names, ", "));
 }
 
+RunKind usual_kind(const actors::Settings& settings) {
+  return experiments::kind_of(usual_mode(settings, std::nullopt));
+}
+
 std::optional<std::vector<RunKind>> kinds_of(const std::string& migration,
                                              const Scenario& scenario) {
   if (migration == "all")
     return std::vector{RunKind::none, RunKind::ideal, RunKind::precopy, RunKind::postcopy};
-  if (migration.empty())
-    return std::vector{experiments::kind_of(usual_mode(scenario.settings, std::nullopt))};
+  if (migration.empty()) return std::vector{usual_kind(scenario.settings)};
   const auto all = names(RunKind{});
   const auto found = std::ranges::find(all, migration);
   if (found == all.end()) return std::nullopt;
@@ -210,12 +213,14 @@ std::vector<std::string> all_policies(Plan& plan) {
 // Repeats each run that has a controller for each policy.
 void compare_policies(SimOptions options, Plan& plan) {
   const std::vector<std::string> policies = all_policies(plan);
+  actors::Settings settings = plan.scenario.settings;
   plan.compares = true;
   for (PlannedRun run : std::exchange(plan.runs, {})) {
     run.pictured = false;
     if (!run.asked) plan.runs.push_back(run);
     for (std::size_t i = 0; run.asked && i < policies.size(); ++i) {
-      run.policy = options.policy = policies[i];
+      run.policy = options.policy = settings.policy = policies[i];
+      if (options.migration.empty()) run.kind = usual_kind(settings);
       run.repeat = command(options, seed_text(run.seed), actors::name_of(run.kind));
       plan.runs.push_back(run);
     }
