@@ -171,6 +171,13 @@ void write_heavily(Random random, Scenario& out) {
       out.vms[vm].dirty_bytes = random.between(kMinBytes, 20 * kMinBytes);
 }
 
+void upgrade_qemu(Random random, Scenario& out) {
+  for (const HostModel& host : out.hosts)
+    if (random.chance(500))
+      out.faults.push_back(
+          {FaultKind::qemu_upgraded, host.plan.name, ms(random, 0, kCalm.count() / 2), kCalm});
+}
+
 // An autostart would also start a VM that its owner has stopped, so these VMs have no flag.
 void mark_for_autostart(Scenario& out) {
   std::erase_if(out.faults, [](const Fault& one) { return one.kind == FaultKind::guest_off; });
@@ -278,6 +285,7 @@ Scenario chaos_scenario(ChaosSeed seed) {
   if (seed.seed % 4 == 3) use_servers(random.branch(9), seed.rate > 0, out);
   if (seed.seed % 3 == 0 && seed.rate > 0) out.recover_until = kCalm;
   if (out.settings.reclaim) use_balloons(random.branch(11), out);
+  if (seed.seed % 13 == 10 && seed.rate > 0) upgrade_qemu(random.branch(13), out);
   if (seed.seed % 8 == 7) mark_for_autostart(out);
   if (seed.seed % 16 == 15 && seed.rate > 0) cut_power(random.branch(10), out);
   for (const HostModel& host : out.hosts)
