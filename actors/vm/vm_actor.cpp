@@ -61,7 +61,7 @@ std::optional<VmChanged> VmActor::on(Instant now, const Settings& settings, cons
   if (!has_target(state_)) target_ = {};
   if (state_ != pending) refused_.reset();
   if (!listens()) average_.reset();
-  refusal_.reset();
+  burst_.clear();
   steady_ = false;
   return change;
 }
@@ -210,8 +210,7 @@ VmActor::Next VmActor::busy_again(const Context& context) const {
 // keeps loads in steps of an eighth, so a steady one may look that much lower.
 VmActor::Next VmActor::judge_drain(const Context& context, const Measure& load) {
   const Mcores limit = threshold(context), average = load.average.value_or(Mcores{});
-  const bool refused = refusal_.has_value();
-  refusal_.reset();
+  const bool refused = !std::exchange(burst_, {}).empty();
   if (average < limit) {
     if (!refused) return {};
     return Step{
@@ -223,23 +222,29 @@ VmActor::Next VmActor::judge_drain(const Context& context, const Measure& load) 
     if (std::exchange(steady_, true) && !refused) return {};
     return Step{refused ? running : waiting, {load_is_steady, figures}};
   }
-  refusal_ = Reason{refuses_in_burst, figures};
-  return refused ? Next{} : Step{waiting, *refusal_};
+  burst_ = figures;
+  return refused ? Next{} : Step{waiting, {refuses_in_burst, figures}};
+}
+
+std::optional<Reason> VmActor::refusal() const {
+  if (burst_.empty()) return std::nullopt;
+  return Reason{refuses_in_burst, burst_};
 }
 
 // The VM has reported its own refusal already.
 VmActor::Next VmActor::scheduled(const Context& context, const Scheduled& event) {
-  const std::optional<Reason>& why_not = refusal_ ? refusal_ : event.why_not;
+  const bool refuses = !burst_.empty();
+  const std::optional<Reason> why_not = refuses ? refusal() : event.why_not;
   const bool waited = std::exchange(slot_, why_not ? Slot::awaited : Slot::held) == Slot::awaited;
   if (!why_not) return {};
   if (why_not->code == awaits_link) queued_at_ = context.now;
   const bool is_known = std::exchange(awaits_, why_not->code) == why_not->code && waited;
-  return is_known || refusal_ ? Next{} : Step{waiting, *why_not};
+  return is_known || refuses ? Next{} : Step{waiting, *why_not};
 }
 
 VmActor::Step VmActor::granted(const Granted& event) {
   slot_ = Slot::none;
-  refusal_.reset();
+  burst_.clear();
   target_ = event.target;
   motive_ = event.motive;
   return {waiting, event.why};
@@ -368,7 +373,7 @@ Reason VmActor::cools() const {
 
 std::optional<Reason> VmActor::waits(Instant now) const {
   if (unmovable_) return unmovable_;
-  if (refusal_) return refusal_;
+  if (!burst_.empty()) return refusal();
   if (slot_ == Slot::awaited) return Reason{.code = awaits_, .about = target_.text};
   if (now < stop_until_) return Reason{.code = stop_asked, .clears_at = stop_until_};
   if (now < cool_until_) return cools();

@@ -151,7 +151,7 @@ class VmActor {
   /// What the VM waits for, and until when.
   std::optional<Reason> waits(reactor::Instant now) const;
   /// Set while the VM refuses its drain. It keeps its ticket meanwhile, but takes no slot.
-  const std::optional<Reason>& refusal() const { return refusal_; }
+  std::optional<Reason> refusal() const;
   /// True if a migration to this host failed or never began, and the VM has not migrated since.
   bool failed_to_reach(const HostId& host) const { return std::ranges::count(failed_, host) > 0; }
   /// True if the VM moves back and forth too often.
@@ -165,7 +165,7 @@ class VmActor {
     archive("stop_until", self.stop_until_)("listed", self.listed_)("refused", self.refused_);
     archive("failed", self.failed_)("slot", self.slot_);
     archive("hold_cause", self.hold_cause_)("awaits", self.awaits_);
-    archive("queued_at", self.queued_at_)("refusal", self.refusal_)("steady", self.steady_);
+    archive("queued_at", self.queued_at_)("burst", self.burst_)("steady", self.steady_);
     Flapping::fields(archive, self.flapping_);
   }
 
@@ -219,8 +219,8 @@ class VmActor {
   ReasonCode hold_cause_ = ReasonCode::held;
   ReasonCode awaits_ = ReasonCode::no_slot;  ///< why it has no slot yet
   reactor::Instant queued_at_{};
-  std::optional<Reason> refusal_;
-  bool steady_ = false;            ///< it has agreed to its present drain, although it is busy
+  std::vector<std::int64_t> burst_;  ///< the figures of refusal(); empty: it does not refuse
+  bool steady_ = false;              ///< it has agreed to its present drain, although it is busy
   reactor::Instant cool_until_{};  ///< no migration before this, after a failure or while it flaps
   reactor::Instant stop_until_{};  ///< until then, its guest has time to shut down
   reactor::Instant retry_at_{};    ///< when the VM asks for a ticket again
