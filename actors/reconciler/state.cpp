@@ -18,7 +18,9 @@ void Reconciler::fields(auto& archive, auto& self) {
 }
 
 std::string Reconciler::snapshot() const {
+  constexpr std::size_t kBytesOfVm = 4'096;  // generous: a text that grows is held twice meanwhile
   std::string out;
+  out.reserve(pool().vms.size() * kBytesOfVm);
   Writer line{out};
   fields(line, *this);
   line("policy", policy().state()).end();
