@@ -104,7 +104,7 @@ StreamId SimStore::next_id() {
 void SimStore::append(const actors::ports::JournalFields& entry, Done<StreamId> done) {
   const bool written = leads();
   const StreamId id = to_id(advance(last_journal_id_, wall_clock()));
-  if (written && !entry.empty()) keep_entry({id, entry});
+  if (written && !entry.empty()) keep_entry(id, entry);
   loop_.after(kRedisAnswers, [this, written, id, done = std::move(done)] {
     if (!written) return done(Error{Errc::unreachable, "XADD journal: Redis does not answer"});
     if (gone()) return done(Error{Errc::outcome_unknown, "XADD journal: connection lost"});
@@ -112,9 +112,9 @@ void SimStore::append(const actors::ports::JournalFields& entry, Done<StreamId> 
   });
 }
 
-void SimStore::keep_entry(Entry entry) {
-  if (reader_) return reader_(entry);
-  journal_.push_back(std::move(entry));
+void SimStore::keep_entry(const StreamId& id, const actors::ports::JournalFields& entry) {
+  if (reader_) return reader_(id, entry);
+  journal_.emplace_back(id, entry);
 }
 
 void SimStore::commit(const actors::ports::Writes& writes, Done<Unit> done) {

@@ -18,6 +18,7 @@ namespace drivers::sim {
 class SimStore final : public actors::ports::Store, public AgentOutlet {
  public:
   using Entry = std::pair<actors::StreamId, actors::ports::JournalFields>;
+  using Reader = std::function<void(const actors::StreamId&, const actors::ports::JournalFields&)>;
 
   /// `wall`: the wall clock at the loop's time zero.
   SimStore(reactor::Scheduler& loop, const Faults& faults, Duration wall)
@@ -59,7 +60,7 @@ class SimStore final : public actors::ports::Store, public AgentOutlet {
 
   // For reading the journal and the samples of a run.
   /// From now on, new entries of the journal go to `reader`, and are not kept for journal().
-  void read_by(std::function<void(const Entry&)> reader) { reader_ = std::move(reader); }
+  void read_by(Reader reader) { reader_ = std::move(reader); }
   /// Sets how long delivered samples stay available for samples(). By default none are kept.
   void keep_stats(Duration kept) { stats_kept_ = kept; }
   const std::vector<Entry>& journal() const { return journal_; }
@@ -78,7 +79,7 @@ class SimStore final : public actors::ports::Store, public AgentOutlet {
     std::pair<std::int64_t, std::int64_t> id;
     actors::ports::HostSample sample;
   };
-  void keep_entry(Entry entry);
+  void keep_entry(const actors::StreamId& id, const actors::ports::JournalFields& entry);
   void deliver();
   void trim();
   void come_back();
@@ -96,7 +97,7 @@ class SimStore final : public actors::ports::Store, public AgentOutlet {
   /// The journal has its own ids, so that a run is the same with and without a journal.
   std::pair<std::int64_t, std::int64_t> last_id_{}, last_journal_id_{};
   std::vector<Entry> journal_;
-  std::function<void(const Entry&)> reader_;
+  Reader reader_;
   Duration stats_kept_{};
   std::deque<Stored> stats_;
   std::size_t delivered_ = 0;  ///< number of entries of stats_ that the controller has received

@@ -36,9 +36,9 @@ ChaosOutcome run_chaos(ChaosSeed seed, bool recovers = false) {
                        line.reason.code == actors::ReasonCode::repair_step_done ? 1 : 0;
                  }}};
   reactor::Fingerprint hash;
-  run.models().store().read_by([&](const SimStore::Entry& entry) {
-    hash.add(entry.first.text);
-    for (const auto& [name, value] : entry.second) {
+  run.models().store().read_by([&](const actors::StreamId& id, const auto& entry) {
+    hash.add(id.text);
+    for (const auto& [name, value] : entry) {
       hash.add(name);
       hash.add(value);
     }

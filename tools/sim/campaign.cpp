@@ -91,7 +91,8 @@ class Run {
     if (pictures_) run_options.observers.push_back(&*pictures_);
     if (progress) run_options.observers.push_back(&*progress);
     if (journal_.is_open())
-      run_options.on_entry = [this](const SimStore& stream, const SimStore::Entry& entry) {
+      run_options.on_entry = [this](const SimStore& stream,
+                                    const actors::ports::JournalFields& entry) {
         add_to_journal(stream, entry);
       };
     Outcome outcome = experiments::run(std::move(scenario), planned_.kind, run_options);
@@ -125,9 +126,9 @@ class Run {
   bool several_asked() const { return std::ranges::count_if(plan_.runs, &PlannedRun::asked) > 1; }
 
   // Writes the lines that `nemuri replay --file` reads.
-  void add_to_journal(const SimStore& stream, const SimStore::Entry& entry) {
-    const auto lines = lines_of(
-        entry.second, [&](const auto& range) -> Result<std::vector<actors::ports::HostSample>> {
+  void add_to_journal(const SimStore& stream, const actors::ports::JournalFields& entry) {
+    const auto lines =
+        lines_of(entry, [&](const auto& range) -> Result<std::vector<actors::ports::HostSample>> {
           return stream.samples(range.host, range.first, range.last);
         });
     if (lines.ok())

@@ -87,8 +87,8 @@ void snapshots(benchmark::State& state) {
   Scenario scenario = fleet::scenario("pack", static_cast<int>(state.range(0)), 21s);
   scenario.settings.snapshot_every = 10s;
   std::vector<Written> journal;
-  const auto keep = [&](const SimStore& stream, const SimStore::Entry& stored) {
-    const auto fields = drivers::redis::fit_entry(stored.second);
+  const auto keep = [&](const SimStore& stream, const actors::ports::JournalFields& stored) {
+    const auto fields = drivers::redis::fit_entry(stored);
     const auto is = [&](const char* kind) {
       return std::ranges::count(fields, std::pair<std::string, std::string>{"kind", kind}) > 0;
     };

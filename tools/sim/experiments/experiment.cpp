@@ -53,7 +53,7 @@ std::vector<std::string> run_controller(const Scenario& scenario, const RunOptio
                          .policies = options.policies}};
   SimStore& stream = simulation.models().store();
   if (options.on_entry)
-    stream.read_by([&](const SimStore::Entry& entry) { options.on_entry(stream, entry); });
+    stream.read_by([&](const auto&, const auto& entry) { options.on_entry(stream, entry); });
   // Only a fault delays an entry, or makes a controller read samples again.
   if (options.on_entry && scenario.faults.empty()) stream.keep_stats(Duration{1'000});
   std::vector<std::string> restless;

@@ -13,7 +13,7 @@ namespace sim = drivers::sim;
 struct RunOptions {
   /// Gets each journal entry when it is written. The stream still has its samples then. Empty:
   /// no journal. Baselines never have one.
-  std::function<void(const sim::SimStore&, const sim::SimStore::Entry&)> on_entry;
+  std::function<void(const sim::SimStore&, const actors::ports::JournalFields&)> on_entry;
   std::vector<Observer*> observers{};
   bool must_settle = false;  ///< if the pool has not settled at the end, add this to `broken`
   actors::PolicyFactory policies = actors::make_policy;  ///< must know the scenario's policy
