@@ -1,6 +1,7 @@
 #include "reactor/resolver.h"
 
-#include <array>
+#include <arpa/inet.h>
+
 #include <utility>
 
 namespace reactor {
@@ -23,12 +24,23 @@ Result<std::string> first_address(const std::string& name, int status, const add
                                       "\": " + (status < 0 ? uv_strerror(status) : "nothing")};
 }
 
+bool is_ip(int family, std::string_view text) {
+  in6_addr bytes{};
+  return text.find('\0') == text.npos && inet_pton(family, std::string{text}.c_str(), &bytes) == 1;
+}
+
 }  // namespace
 
-bool is_address(const std::string& host) {
-  std::array<unsigned char, sizeof(in6_addr)> bytes{};
-  return uv_inet_pton(AF_INET, host.c_str(), bytes.data()) == 0 ||
-         uv_inet_pton(AF_INET6, host.c_str(), bytes.data()) == 0;
+bool is_ipv4(std::string_view text) {
+  return is_ip(AF_INET, text);
+}
+
+bool is_ipv6(std::string_view text) {
+  return is_ip(AF_INET6, text);
+}
+
+bool is_address(std::string_view host) {
+  return is_ipv4(host) || is_ipv6(host);
 }
 
 Resolver::~Resolver() {

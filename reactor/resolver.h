@@ -3,14 +3,18 @@
 
 #include <functional>
 #include <string>
+#include <string_view>
 
 #include "reactor/loop.h"
 #include "reactor/result.h"
 
 namespace reactor {
 
+// These look at the whole text, also beyond a NUL.
+bool is_ipv4(std::string_view text);
+bool is_ipv6(std::string_view text);
 /// True for "10.0.0.1" and "::1", which need no looking up.
-bool is_address(const std::string& host);
+bool is_address(std::string_view host);
 
 class Resolver {
  public:

@@ -1,12 +1,10 @@
 #include "drivers/config/wake_method_rules.h"
 
-#include <arpa/inet.h>
-
 #include <algorithm>
-#include <array>
 #include <cctype>
 
 #include "drivers/config/text_rules.h"
+#include "reactor/resolver.h"
 
 namespace drivers::config {
 
@@ -28,13 +26,8 @@ bool of_a_name(char c) {
   return letter_or_digit(c) || c == '.' || c == '-' || c == '_';
 }
 
-bool is_ip(int family, const std::string& text) {
-  std::array<unsigned char, sizeof(in6_addr)> address{};
-  return inet_pton(family, text.c_str(), address.data()) == 1;
-}
-
 bool is_host(const std::string& text) {
-  if (is_ip(AF_INET, text) || is_ip(AF_INET6, text)) return true;
+  if (reactor::is_address(text)) return true;
   return !text.empty() && text.size() <= 253 && text.front() != '-' &&
          std::ranges::all_of(text, of_a_name);
 }
@@ -50,7 +43,7 @@ bool is_authority(std::string_view text) {
   }
   if (!is_port(port)) return false;
   if (host.starts_with('[') && host.ends_with(']'))
-    return is_ip(AF_INET6, std::string{host.substr(1, host.size() - 2)});
+    return reactor::is_ipv6(host.substr(1, host.size() - 2));
   return host.find(':') == host.npos && is_host(std::string{host});
 }
 
@@ -78,7 +71,7 @@ TextFault bad_mac(const std::string& text) {
 }
 
 TextFault bad_broadcast(const std::string& text) {
-  if (!is_ip(AF_INET, text))
+  if (!reactor::is_ipv4(text))
     return "'" + text +
            "' is not an IPv4 address; expected the broadcast address of the host's subnet, such as "
            "10.0.0.255 (ip address: brd)";

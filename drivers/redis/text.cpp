@@ -1,12 +1,11 @@
 #include "drivers/redis/text.h"
 
-#include <arpa/inet.h>
-
 #include <algorithm>
 #include <string>
 
 #include "actors/base/text.h"
 #include "actors/base/units.h"
+#include "reactor/resolver.h"
 
 namespace drivers::redis {
 
@@ -39,10 +38,8 @@ bool is_word(std::string_view text) {
 }
 
 bool is_address(std::string_view text) {
-  in6_addr bytes{};
   if (!is_word(text)) return false;
-  if (text.find(':') != text.npos)
-    return inet_pton(AF_INET6, std::string{text}.c_str(), &bytes) == 1;
+  if (text.find(':') != text.npos) return reactor::is_ipv6(text);
   const auto letter = [](char c) {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || is_digit(c);
   };

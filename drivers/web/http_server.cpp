@@ -12,6 +12,8 @@
 #include <map>
 #include <utility>
 
+#include "reactor/resolver.h"
+
 namespace drivers::web {
 
 using namespace std::string_view_literals;
@@ -88,9 +90,7 @@ bool names_this_machine(std::string_view host, std::string_view machine) {
   const bool has_port = colon != host.npos && host.find(']', colon) == host.npos;
   std::string name{has_port ? host.substr(0, colon) : host};
   if (name.starts_with('[') && name.ends_with(']')) name = name.substr(1, name.size() - 2);
-  std::array<unsigned char, 16> bytes{};
-  if (inet_pton(AF_INET, name.c_str(), bytes.data()) == 1) return true;
-  if (inet_pton(AF_INET6, name.c_str(), bytes.data()) == 1) return true;
+  if (reactor::is_address(name)) return true;
   const auto is = [&](std::string_view text) {
     return !text.empty() && name.size() == text.size() &&
            strncasecmp(name.data(), text.data(), text.size()) == 0;

@@ -172,6 +172,8 @@ const std::vector<Broken> kMethods{
      "of mode 0600 and name that in hosts.h1.wake[1].ipmi.password_file"},
     {"port in the address", "ipmi: {address: '10.0.1.1:623', user: u, password_file: x}",
      "4:54: hosts.h1.wake[1].ipmi.address: '10.0.1.1:623' is not an address"},
+    {"NUL in the address", R"(ipmi: {address: "10.0.1.1\0x", user: u, password_file: x})",
+     "4:54: hosts.h1.wake[1].ipmi.address: '10.0.1.1"},
     {"user too long", "ipmi: {address: 10.0.1.1, user: abcdefghijklmnopq, password_file: x}",
      "4:70: hosts.h1.wake[1].ipmi.user: 'abcdefghijklmnop' is not a valid user name; allowed: up "
      "to 16"},
