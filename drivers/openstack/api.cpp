@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <charconv>
 #include <ctime>
 
 #include "actors/base/json.h"
@@ -43,6 +44,26 @@ http::Request request_to(Method method, std::string url, const Json& body, http:
           .max_answer_bytes = kMaxAnswerBytes};
 }
 
+// Python prints half of a UTF-16 surrogate pair if a user has sent one, and our parser refuses it.
+std::string without_lone_surrogates(std::string text) {
+  constexpr std::size_t kEscape = 6;  // \uXXXX
+  constexpr unsigned kHigh = 0xd800, kLow = 0xdc00, kKindBits = 0xfc00;
+  const auto kind_at = [&](std::size_t at) {
+    unsigned unit = 0;
+    if (at + kEscape <= text.size() && text.compare(at, 2, "\\u") == 0)
+      std::from_chars(text.data() + at + 2, text.data() + at + kEscape, unit, 16);
+    return unit & kKindBits;
+  };
+  for (std::size_t at = text.find('\\'); at != text.npos; at = text.find('\\', at + 2)) {
+    const unsigned kind = kind_at(at);
+    if (kind == kHigh && kind_at(at + kEscape) == kLow)
+      at += kEscape;
+    else if (kind == kHigh || kind == kLow)
+      text.replace(at, kEscape, "\\ufffd");
+  }
+  return text;
+}
+
 // Any user can make Nova print a number that the parser refuses, as a rule of a server group. So
 // long numbers are cut. A deep or wide answer would overflow the stack, or take hours to parse.
 Json parse_answer(const std::string& text) {
@@ -62,7 +83,7 @@ Json parse_answer(const std::string& text) {
     if (keys.size() > kMaxDepth || (c == ':' && ++keys.back() > kMaxKeys))
       return Json::value_t::discarded;
   }
-  return actors::parse_json(tamed);
+  return actors::parse_json(without_lone_surrogates(std::move(tamed)));
 }
 
 // Each service wraps its message in another way.

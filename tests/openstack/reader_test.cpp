@@ -139,6 +139,17 @@ TEST_CASE_FIXTURE(Reading,
   CHECK(vm_on(read("h3"), "web1").at_most > 1'000);
 }
 
+TEST_CASE_FIXTURE(Reading, "openstack: a user's half of a surrogate pair spoils only that text") {
+  for (const auto& [sent, understood] : {std::pair{R"(\ud800)", "\ufffd"},
+                                         {R"(\uDC00\ud800x)", "\ufffd\ufffdx"},
+                                         {R"(\ud800\ud83d\ude34)", "\ufffd\U0001f634"},
+                                         {R"(\\ud800)", R"(\ud800)"}}) {
+    const std::string text = R"({"name":")" + std::string{sent} + R"(","id":"a"})";
+    replies["/odd"] = {drivers::http::Answer{200, text, "", ""}};
+    CHECK(api.get(Service::nova, "/odd") == Json{{"name", understood}, {"id", "a"}});
+  }
+}
+
 TEST_CASE_FIXTURE(Reading,
                   "openstack: an allocation without a server becomes a duty after ten minutes") {
   replies["/servers/detail"] = {reply({{"servers", Json::array()}})};
