@@ -5,6 +5,7 @@
 
 #include "drivers/libvirt/mapping.h"
 #include "drivers/member.h"
+#include "reactor/resolver.h"
 
 namespace drivers::libvirt {
 
@@ -64,9 +65,14 @@ unsigned flags_of(const MigrateCall& call, MigrateKind kind, virDomainPtr domain
   return flags;
 }
 
+// Without a listen address, QEMU listens on all. If a local user has taken the IPv4 port, it goes
+// on with IPv6 alone, and that user gets the VM's memory. A name will not do: for a Debian host,
+// its own name means 127.0.1.1.
 void fill(Params& params, const MigrateCall& call) {
   if (!call.migration_address.empty())
     params.text(VIR_MIGRATE_PARAM_URI, actors::ports::migration_uri(call.migration_address));
+  if (reactor::is_address(call.migration_address))
+    params.text(VIR_MIGRATE_PARAM_LISTEN_ADDRESS, call.migration_address);
   const bool at_once = call.method.mode == MigrationMode::postcopy;
   params.number(VIR_MIGRATE_PARAM_BANDWIDTH, at_once ? kBeforeSwitchMibS : call.bandwidth_mib_s);
   if (may_be_postcopy(call.method.mode))

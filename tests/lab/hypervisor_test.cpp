@@ -211,9 +211,12 @@ TEST_CASE("hypervisor: precopy that cannot converge: goes on until it is aborted
   pool.lab.run("load g1 80 60 45");
   pool.lab.run("slow h1 60");
   std::optional<Result<Unit>> ended;
-  pool.hypervisor->migrate(pool.call(vm, kH1, kH2, MigrationMode::precopy),
-                           [&](Result<Unit> result) { ended.emplace(std::move(result)); });
+  MigrateCall call = pool.call(vm, kH1, kH2, MigrationMode::precopy);
+  call.migration_address = "10.77.0.2";
+  pool.hypervisor->migrate(call, [&](Result<Unit> result) { ended.emplace(std::move(result)); });
   CHECK_FALSE(pool.world.until([&] { return ended.has_value(); }, 12s));
+  const std::string listeners = pool.lab.run("in h2 ss -Hltn sport 49152");
+  CHECK_MESSAGE(listeners.find(" 10.77.0.2:49152 ") != listeners.npos, listeners);
   CHECK(pool.look(kH1, vm).job == actors::ports::Job::migration);
   CHECK(pool.look(kH2, vm).state == DomainState::paused_migrating);
   CHECK(pool.look(kH2, vm).job == actors::ports::Job::migration);
