@@ -89,7 +89,8 @@ struct Join {
     if (drivers::Invitation out; saved.ok() && actors::from_json_text(saved.value().text, out))
       return out;
     return Error{Errc::refused,
-                 std::string{"this line was used before, or is older than an hour"} + kNewLine};
+                 std::string{"this line was used before, was replaced, or is older than an hour"} +
+                     kNewLine};
   }
 
   // All hosts write their applications to one key. So one may replace another, and we repeat ours.

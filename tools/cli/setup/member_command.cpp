@@ -47,6 +47,22 @@ std::optional<std::string> why_none_can_join(const MemberOptions& options, const
   return std::nullopt;
 }
 
+/// Returns whether the host had a line that was still valid.
+bool cancel_invitations(const Loaded& config, const std::string& host) {
+  const auto keys =
+      ask_redis(config, {"KEYS", drivers::redis::Keys{config.settings.pool}.join("*")});
+  if (!keys.ok()) return false;
+  bool found = false;
+  for (const drivers::redis::Value& key : keys.value().items) {
+    const auto saved = ask_redis(config, {"GET", key.text});
+    drivers::Invitation invitation;
+    if (saved.ok() && actors::from_json_text(saved.value().text, invitation) &&
+        invitation.host == host)
+      found = ask_redis(config, {"DEL", key.text}).ok();
+  }
+  return found;
+}
+
 /// Returns the word that the host needs. Its end is the digest of the certificate that the host
 /// must expect of the controller.
 Result<std::string> invite(const Loaded& config, const drivers::Invitation& invitation) {
@@ -55,6 +71,8 @@ Result<std::string> invite(const Loaded& config, const drivers::Invitation& invi
   if (const auto leads = ask_controller(config); !leads.ok()) return leads.error();
   auto digest = drivers::pki::own_certificate(state_dir + drivers::redis::kCertificate);
   if (!digest.ok()) return digest;
+  if (cancel_invitations(config, invitation.host))
+    fmt::print(stderr, "The older line for {} no longer works.\n", invitation.host);
   const std::string token = drivers::pki::random_hex(16) + digest.value();
   const std::string key = drivers::redis::Keys{config.settings.pool}.join(token);
   const auto saved = ask_redis(config, {"SET", key, actors::json_text(invitation), "EX", kSeconds});
@@ -97,22 +115,6 @@ std::optional<std::string> why_settings_need(const std::string& path, const std:
   if (std::get<Loaded>(read).drivers.wake.hosts.contains({name}))
     return "first delete the entry of " + name + " under `hosts` in " + path;
   return std::nullopt;
-}
-
-/// Returns whether the host had a line that was still valid.
-bool cancel_invitations(const Loaded& config, const std::string& host) {
-  const auto keys =
-      ask_redis(config, {"KEYS", drivers::redis::Keys{config.settings.pool}.join("*")});
-  if (!keys.ok()) return false;
-  bool found = false;
-  for (const drivers::redis::Value& key : keys.value().items) {
-    const auto saved = ask_redis(config, {"GET", key.text});
-    drivers::Invitation invitation;
-    if (saved.ok() && actors::from_json_text(saved.value().text, invitation) &&
-        invitation.host == host)
-      found = ask_redis(config, {"DEL", key.text}).ok();
-  }
-  return found;
 }
 
 // Waits until a standby can know of the removal, too.
