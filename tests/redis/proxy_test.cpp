@@ -112,6 +112,17 @@ TEST_CASE_FIXTURE(ProxyBench,
   CHECK(h1.ask({"XADD", stats, "*", "a", "b"}).starts_with("$"));
 }
 
+TEST_CASE_FIXTURE(ProxyBench, "gate: an open connection of a newcomer ends with its invitation") {
+  const Words apply{"SET", keys.application(), "{}"};
+  ask_redis({"SET", keys.join("token"), "{}"});
+  Caller newcomer{port};
+  REQUIRE(newcomer.ask({"AUTH", kNewcomer, "token"}) == "+OK\r\n");
+  CHECK_FALSE(newcomer.ask(apply).starts_with("-"));
+  ask_redis({"DEL", keys.join("token"), keys.application()});
+  CHECK(newcomer.ask(apply).starts_with("-WRONGPASS"));
+  CHECK(ask_redis({"DBSIZE"}).integer == 0);
+}
+
 TEST_CASE_FIXTURE(ProxyBench, "gate: garbage or a long command ends the connection at once") {
   for (const char* bytes : {"*100000000\r\n", "*1\r\n$200000000\r\n", "*20000\r\n$100000\r\n",
                             "*-1\r\n", "*1\r\n*1\r\n", "PING\r\n", "*00000000000000000"}) {

@@ -93,7 +93,10 @@ void Proxy::Client::read_next() {
   if (account_ == nullptr && words.size() == 3 && words[0] == "AUTH")
     return check_login(words[1], words[2]);
   if (account_ == nullptr) return answer("-NOAUTH log in first\r\n");
-  if (account_->rights.allow(words)) return serve(words);
+  if (account_->rights.allow(words)) {
+    if (account_->user != kNewcomer) return serve(words);
+    return if_invited(account_->name, [words](Client& self) { self.serve(words); });
+  }
   warn("sent a command that agents do not send, so nemuri refused it");
   answer("-NOPERM this port takes only the commands of nemuri's agents\r\n");
 }
@@ -152,12 +155,17 @@ void Proxy::Client::answer(std::string_view bytes) {
   pay(kCostOfCommand + Duration{bytes.size() / kBytesEachMs});
 }
 
-// The password of a newcomer is the token of its invitation.
+// The password of a newcomer is the token of its invitation. Its rights end with that invitation.
+void Proxy::Client::if_invited(const std::string& token, const std::function<void(Client&)>& then) {
+  ask({"EXISTS", proxy_.settings_.keys.join(token)}, [then](Client& self, const auto& found) {
+    found.ok() && found.value().integer > 0 ? then(self) : self.answer(kWrongPassword);
+  });
+}
+
 void Proxy::Client::check_login(const std::string& user, const std::string& password) {
   const Keys& keys = proxy_.settings_.keys;
   if (user == kNewcomer)
-    return ask({"EXISTS", keys.join(password)}, [&keys, password](Client& self, const auto& found) {
-      if (!found.ok() || found.value().integer == 0) return self.answer(kWrongPassword);
+    return if_invited(password, [&keys, password](Client& self) {
       self.log_in(password, kNewcomer, Rights::of_newcomer(keys, password));
     });
   const std::string prefix = agent_user({});
@@ -174,6 +182,7 @@ void Proxy::Client::check_login(const std::string& user, const std::string& pass
 void Proxy::Client::log_in(const std::string& name, const std::string& user, Rights rights) {
   auto& account = proxy_.accounts_[name];
   if (!account) account = std::make_unique<Account>();
+  account->name = name;
   account->user = user;
   account->ip = ip_;
   account->rights = std::move(rights);

@@ -39,6 +39,7 @@ class Proxy::Client {
   void read_commands();
   void commands_read(const reactor::Result<Value>& reply);
   void answer(std::string_view bytes);
+  void if_invited(const std::string& token, const std::function<void(Client&)>& then);
   void check_login(const std::string& user, const std::string& password);
   void log_in(const std::string& name, const std::string& user, Rights rights);
   void warn(const std::string& what);
@@ -60,6 +61,7 @@ class Proxy::Client {
 
 /// The clients that have logged in with the same password. They share its limits.
 struct Proxy::Account {
+  std::string name;      ///< the user of an agent, or the token of a newcomer
   std::string user, ip;  ///< of the last login
   Rights rights;
   std::list<Client> clients;   ///< the first has been idle longest
