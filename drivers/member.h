@@ -2,13 +2,16 @@
 //
 // 1. `nemuri host add` saves an Invitation in Redis, and prints a line with its token.
 // 2. The host reads the invitation, and sends an Application until the invitation has a Welcome.
-// 3. The controller saves the Member in its state folder, and writes the welcome.
+// 3. The controller checks the host's signature, and saves the Member in its state folder. It
+//    writes the welcome so that only this host's key can read it.
 // 4. The host sets itself up, and deletes the invitation. Until then it can repeat all of this.
 #pragma once
 
 #include <optional>
 #include <string>
 #include <vector>
+
+#include "actors/base/json_text.h"
 
 namespace drivers {
 
@@ -37,8 +40,11 @@ struct Member {
 struct Application {
   std::string token;
   Member member;
+  std::string signature{};  ///< of signed_text(), by the member's key
+
+  std::string signed_text() const { return "nemuri join " + token + actors::json_text(member); }
   static void fields(auto& archive, auto& self) {
-    archive("token", self.token)("member", self.member);
+    archive("token", self.token)("member", self.member)("signature", self.signature);
   }
 };
 
@@ -62,7 +68,7 @@ struct Invitation {
   std::string address{};                   ///< empty: the host finds it out
   bool tls = false;                        ///< the pool has an authority of its own
   std::string public_key{};                ///< of the machine that has applied first
-  std::optional<Welcome> welcome{};        ///< for that machine
+  std::optional<std::string> welcome{};    ///< a Welcome as JSON, sealed for that key
   std::optional<std::string> objection{};  ///< why the controller has not admitted it
   static void fields(auto& archive, auto& self) {
     archive("host", self.host)("address", self.address)("tls", self.tls);

@@ -1,6 +1,6 @@
 #include "drivers/pki/pki.h"
 
-#include <openssl/pem.h>
+#include <fmt/ranges.h>
 #include <openssl/x509v3.h>
 
 #include <array>
@@ -13,20 +13,31 @@ namespace drivers::pki {
 
 namespace {
 
+const unsigned char* bytes_of(const std::string& text) {
+  return reinterpret_cast<const unsigned char*>(text.data());
+}
+
+Owned<BIO> reader_of(const std::string& text) {
+  return Owned<BIO>{BIO_new_mem_buf(text.data(), static_cast<int>(text.size()))};
+}
+
 // The empty password keeps OpenSSL from asking for one on the terminal.
 template <class T>
 Owned<T> parse(T* (*read)(BIO*, T**, pem_password_cb*, void*), const std::string& pem) {
-  const Owned<BIO> text{BIO_new_mem_buf(pem.data(), static_cast<int>(pem.size()))};
   char password = 0;
-  return Owned<T>{read(text.get(), nullptr, nullptr, &password)};
+  return Owned<T>{read(reader_of(pem).get(), nullptr, nullptr, &password)};
+}
+
+std::string content_of(BIO* text) {
+  char* data = nullptr;
+  const long size = BIO_get_mem_data(text, &data);
+  return {data, static_cast<std::size_t>(size)};
 }
 
 std::string printed(const auto& write) {
   const Owned<BIO> text{BIO_new(BIO_s_mem())};
   INVARIANT(write(text.get()) == 1);
-  char* data = nullptr;
-  const long size = BIO_get_mem_data(text.get(), &data);
-  return {data, static_cast<std::size_t>(size)};
+  return content_of(text.get());
 }
 
 // All certificates of one key have the same number, so that nobody has to list them.
@@ -48,8 +59,8 @@ Owned<X509> unsigned_certificate(EVP_PKEY* key, const std::string& name, int day
   X509_time_adj_ex(X509_getm_notBefore(out.get()), -1, 0, nullptr);
   X509_time_adj_ex(X509_getm_notAfter(out.get()), days, 0, nullptr);
   X509_set_pubkey(out.get(), key);
-  X509_NAME_add_entry_by_txt(X509_get_subject_name(out.get()), "CN", MBSTRING_ASC,
-                             reinterpret_cast<const unsigned char*>(name.c_str()), -1, -1, 0);
+  X509_NAME_add_entry_by_txt(X509_get_subject_name(out.get()), "CN", MBSTRING_ASC, bytes_of(name),
+                             -1, -1, 0);
   return out;
 }
 
@@ -85,6 +96,10 @@ std::string new_key() {
   return printed([&](BIO* to) {
     return PEM_write_bio_PrivateKey(to, key.get(), nullptr, nullptr, 0, nullptr, nullptr);
   });
+}
+
+bool is_private_key(const std::string& pem) {
+  return parse(PEM_read_bio_PrivateKey, pem) != nullptr;
 }
 
 std::optional<std::string> public_key_in(const std::string& pem) {
@@ -141,6 +156,53 @@ std::optional<std::string> Authority::revoke(const std::vector<std::string>& pub
   }
   if (X509_CRL_sign(list.get(), own_key.get(), EVP_sha256()) <= 0) return std::nullopt;
   return printed([&](BIO* to) { return PEM_write_bio_X509_CRL(to, list.get()); });
+}
+
+std::string signature_of(const std::string& text, const std::string& key) {
+  const auto own = parse(PEM_read_bio_PrivateKey, key);
+  const Owned<EVP_MD_CTX> context{EVP_MD_CTX_new()};
+  INVARIANT(EVP_DigestSignInit(context.get(), nullptr, EVP_sha256(), nullptr, own.get()) == 1);
+  auto size = static_cast<std::size_t>(EVP_PKEY_get_size(own.get()));
+  std::vector<unsigned char> signature(size);
+  INVARIANT(EVP_DigestSign(context.get(), signature.data(), &size, bytes_of(text), text.size()) ==
+            1);
+  signature.resize(size);
+  return fmt::format("{:02x}", fmt::join(signature, ""));
+}
+
+bool is_signed_by(const std::string& text, const std::string& signature,
+                  const std::string& public_key) {
+  const auto key = parse(PEM_read_bio_PUBKEY, public_key);
+  const Owned<EVP_MD_CTX> context{EVP_MD_CTX_new()};
+  std::vector<unsigned char> bytes(signature.size());
+  std::size_t size = 0;
+  return key &&
+         OPENSSL_hexstr2buf_ex(bytes.data(), bytes.size(), &size, signature.c_str(), 0) == 1 &&
+         EVP_DigestVerifyInit(context.get(), nullptr, EVP_sha256(), nullptr, key.get()) == 1 &&
+         EVP_DigestVerify(context.get(), bytes.data(), size, bytes_of(text), text.size()) == 1;
+}
+
+// CMS takes a key only inside a certificate, but does not verify that.
+std::optional<std::string> seal(const std::string& text, const std::string& public_key) {
+  const auto key = parse(PEM_read_bio_PUBKEY, public_key);
+  if (!key) return std::nullopt;
+  const auto recipient = unsigned_certificate(key.get(), "recipient", 1);
+  const Owned<CMS_ContentInfo> message{CMS_AuthEnvelopedData_create(EVP_aes_256_gcm())};
+  if (CMS_add1_recipient_cert(message.get(), recipient.get(), 0) == nullptr ||
+      CMS_set_detached(message.get(), 0) != 1 ||
+      CMS_final(message.get(), reader_of(text).get(), nullptr, CMS_BINARY) != 1)
+    return std::nullopt;
+  return printed([&](BIO* to) { return PEM_write_bio_CMS(to, message.get()); });
+}
+
+std::optional<std::string> unseal(const std::string& sealed, const std::string& key) {
+  const auto message = parse(PEM_read_bio_CMS, sealed);
+  const auto own = parse(PEM_read_bio_PrivateKey, key);
+  const Owned<BIO> text{BIO_new(BIO_s_mem())};
+  if (!message || !own ||
+      CMS_decrypt(message.get(), own.get(), nullptr, nullptr, text.get(), CMS_BINARY) != 1)
+    return std::nullopt;
+  return content_of(text.get());
 }
 
 std::optional<int> days_left(const std::string& certificate) {

@@ -12,6 +12,7 @@ namespace drivers::pki {
 inline constexpr int kForEverDays = 36'500;
 
 std::string new_key();
+bool is_private_key(const std::string& pem);
 /// None: the text has neither a private key, a public key nor a certificate.
 std::optional<std::string> public_key_in(const std::string& pem);
 /// The certificate of an authority, signed by its own key.
@@ -32,6 +33,16 @@ struct Authority {
   /// A list that revokes all certificates that issue() has made for these public keys.
   std::optional<std::string> revoke(const std::vector<std::string>& public_keys) const;
 };
+
+/// Proves that the text comes from the owner of this private key. Returns hex digits.
+std::string signature_of(const std::string& text, const std::string& key);
+bool is_signed_by(const std::string& text, const std::string& signature,
+                  const std::string& public_key);
+
+/// Encrypts a text for the owner of a key (CMS, RFC 5083). None: the key is malformed.
+std::optional<std::string> seal(const std::string& text, const std::string& public_key);
+/// None: the text is damaged, or was sealed for another key.
+std::optional<std::string> unseal(const std::string& sealed, const std::string& key);
 
 /// Negative: it has expired. None: the text has no certificate.
 std::optional<int> days_left(const std::string& certificate);

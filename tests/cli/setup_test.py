@@ -144,6 +144,31 @@ class Setup(unittest.TestCase):
         self.succeeds(self.host.type(line))
         self.fails(Host(self.folder, "clone", "127.0.1.2").type(self.line("clone")), "srv2 has the address")
 
+    def as_newcomer(self, line, command, key, *more):
+        """Sends a command as somebody who has seen this line. `key` may contain {token}."""
+        address, pool, token = line.split()[1].split("/")
+        return self.succeeds(run("redis-cli", "--tls", "--insecure", "-p", address.split(":")[1], "--user", "nemuri-newcomer", command,
+                                 f"nemuri:{{{pool}}}:" + key.format(token=token), *more, env={**os.environ, "REDISCLI_AUTH": token}))
+
+    def test_a_second_holder_of_the_line_cannot_read_the_welcome(self):
+        line = self.line("srv2")
+        write(f"{self.host.root}/broken", "")
+        self.fails(self.host.type(line), "type the line again")
+        seen = self.as_newcomer(line, "GET", "join:{token}")
+        self.assertIn("welcome", json.loads(seen))
+        self.assertNotIn(read(f"{self.state}/secrets/agent-srv2").strip(), seen)
+        self.assertNotIn("PRIVATE KEY", seen)
+
+    def test_nobody_joins_with_the_key_of_another(self):
+        line = self.line("srv2")
+        key = self.succeeds(run("openssl", "x509", "-noout", "-pubkey", "-in", f"{self.state}/pki/clientcert.pem"))
+        member = {"address": "127.0.1.9", "migration_address": "127.0.1.9", "mac": "", "broadcast": "", "bmc": "",
+                  "public_key": key, "has_s3": False, "migration_tls": False}
+        application = {"token": line.split()[1].split("/")[2], "member": member, "signature": "3006020101020101"}
+        self.assertEqual(self.as_newcomer(line, "SET", "application", json.dumps(application)), "OK\n")
+        time.sleep(1)  # the controller looks four times a second
+        self.succeeds(self.host.type(line))
+
     def test_other_certificates_stay_and_a_new_libvirt_encrypts_migrations(self):
         write(f"{self.host.root}/etc/pki/libvirt/servercert.pem", "theirs")
         new = Host(self.folder, "other-name", "127.0.1.3", LIBVIRT="12.9.0")

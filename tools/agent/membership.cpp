@@ -55,15 +55,14 @@ Result<Unit> change_host(std::vector<std::string> argv, std::string input = {}) 
 }
 
 // The key stays the same when the host joins again, or gets a new certificate.
-Result<std::string> own_public_key() {
-  const auto old = reactor::read_file(pki_file("key.pem"));
-  if (const auto key = old.ok() ? drivers::pki::public_key_in(old.value()) : std::nullopt)
-    return *key;
+Result<std::string> own_key() {
+  auto old = reactor::read_file(pki_file("key.pem"));
+  if (old.ok() && drivers::pki::is_private_key(old.value())) return old;
   const std::string key = drivers::pki::new_key();
   auto done = drivers::os::make_private_folder(path_of("/etc/nemuri/pki"));
   if (done.ok()) done = drivers::os::write_private_file(pki_file("key.pem"), key);
   if (!done.ok()) return done.error();
-  return drivers::pki::public_key_in(key).value();
+  return key;
 }
 
 /// `facts`: lines of KEY=VALUE.
@@ -94,13 +93,14 @@ struct Join {
   }
 
   // All hosts write their applications to one key. So one may replace another, and we repeat ours.
-  Result<drivers::Welcome> apply(const drivers::Member& member) const {
+  Result<drivers::Welcome> apply(const drivers::Member& member, const std::string& own_key) const {
     constexpr int kTries = 60;
-    const std::string application =
-        actors::json_text(drivers::Application{controller.password, member});
+    drivers::Application application{controller.password, member};
+    application.signature = drivers::pki::signature_of(application.signed_text(), own_key);
     for (int tries = 0; tries < kTries; ++tries) {
       const auto sent = drivers::redis::ask_once(
-          controller, {"SET", drivers::redis::Keys{pool}.application(), application});
+          controller,
+          {"SET", drivers::redis::Keys{pool}.application(), actors::json_text(application)});
       if (!sent.ok()) return sent.error();
       std::this_thread::sleep_for(std::chrono::milliseconds{500});
       const auto answer = invitation();
@@ -113,7 +113,8 @@ struct Join {
                          it.host};
       if (it.objection)
         return Error{Errc::refused, "the controller refuses this host: " + *it.objection};
-      if (it.welcome) return *it.welcome;
+      const auto text = drivers::pki::unseal(it.welcome.value_or(""), own_key);
+      if (drivers::Welcome welcome; text && actors::from_json_text(*text, welcome)) return welcome;
     }
     return Error{Errc::unreachable,
                  "the controller does not admit this host; type there: nemuri run --check"};
@@ -194,10 +195,11 @@ Result<Unit> join_pool(const std::string& word) {
   const auto facts = setup_host({"facts", invited.host, join->controller.servers.front().host,
                                  invited.address, invited.tls ? "tls" : ""});
   if (!facts.ok()) return facts.error();
-  const auto key = own_public_key();
+  const auto key = own_key();
   if (!key.ok()) return key.error();
-  const drivers::Member member = member_of(facts.value(), key.value());
-  const auto welcome = join->apply(member);
+  const drivers::Member member =
+      member_of(facts.value(), drivers::pki::public_key_in(key.value()).value());
+  const auto welcome = join->apply(member, key.value());
   if (!welcome.ok()) return welcome.error();
   return join->set_up(invited, member, welcome.value());
 }

@@ -150,13 +150,17 @@ void Enrolment::answer(const Application& application, Invitation invitation) {
   const Member& member = application.member;
   if (!invitation.public_key.empty() && invitation.public_key != member.public_key) return;
   if (!invitation.address.empty() && invitation.address != member.address) return;
+  if (!drivers::pki::is_signed_by(application.signed_text(), application.signature,
+                                  member.public_key))
+    return;
   const auto admitted = admit(invitation.host, member);
   const auto host = std::ranges::find(config_.settings.hosts, actors::HostId{invitation.host},
                                       &actors::HostConfig::name);
   invitation.public_key = member.public_key;
   invitation.objection = admitted.ok() ? std::nullopt : std::optional{admitted.error().detail};
   if (admitted.ok() && host != config_.settings.hosts.end())
-    invitation.welcome = welcome(*host, member);
+    if (const auto plain = welcome(*host, member))
+      invitation.welcome = drivers::pki::seal(actors::json_text(*plain), member.public_key);
   redis_.command(
       {"SET", keys_.join(application.token), actors::json_text(invitation), "XX", "KEEPTTL"});
 }
