@@ -47,6 +47,7 @@ enum class AlertKind {
   in_use,
   misconfigured,
   out_of_memory,
+  key_replaced,
   damaged,  ///< this and `down` are sent before a controller leads, so no journal has them
   down
 };
@@ -68,6 +69,7 @@ constexpr auto names(AlertKind) {
                     "in_use"sv,
                     "misconfigured"sv,
                     "out_of_memory"sv,
+                    "key_replaced"sv,
                     "damaged"sv,
                     "down"sv};
 }

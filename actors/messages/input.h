@@ -430,6 +430,17 @@ struct SettingsChecked {
   static void fields(auto& archive, auto& self) { archive("faults", self.faults); }
 };
 
+/// A machine has used a line of `nemuri host add`.
+struct HostJoined {
+  static constexpr auto kKind = "host_joined"sv;
+  HostId host;
+  std::string machine;        ///< for people: its address and its key
+  bool replaces_key = false;  ///< this host had another key, which is revoked now
+  static void fields(auto& archive, auto& self) {
+    archive("host", self.host)("machine", self.machine)("replaces_key", self.replaces_key);
+  }
+};
+
 struct Ticked {
   static constexpr auto kKind = "tick"sv;
   static void fields(auto&, auto&) {}
@@ -458,6 +469,7 @@ using Input =
                  input::Leading, input::NotLeading, input::NewSettings, input::SettingsChecked,
                  input::Ticked, input::SnapshotsSaved, input::SnapshotsRestored, input::ClockSet,
                  input::Calibrated, input::RepairAsked, input::RepairCallDone, input::CloudRead,
-                 input::CordonDone, input::StandbyChanged, input::ProgressRead, input::CancelAsked>;
+                 input::CordonDone, input::StandbyChanged, input::ProgressRead, input::CancelAsked,
+                 input::HostJoined>;
 
 }  // namespace actors

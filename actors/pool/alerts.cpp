@@ -50,8 +50,8 @@ std::vector<Alert> Alerts::on(Instant now, const AlertSettings& settings,
   std::vector<Alert> out;
   for (Open& one : open_) {
     const Alert& alert = one.alert;
-    const bool old =
-        alert.kind == AlertKind::lost && alert.times > 0 && now - alert.since >= settings.lost_for;
+    const bool expires = alert.kind == AlertKind::lost || alert.kind == AlertKind::key_replaced;
+    const bool old = expires && alert.times > 0 && now - alert.since >= settings.lost_for;
     if (old) clear(alert.kind, alert.id, {.code = alert_expired, .values = {alert.times}});
     if (take_step(now, settings, one)) out.push_back(alert);
   }
@@ -231,6 +231,8 @@ void Alerts::take_pool(Instant now, const AlertSettings& settings, const Change&
   const ReasonCode code = change.reason.code;
   if (code == settings_faulty) return raise(AlertKind::misconfigured, change, now, now);
   if (code == settings_repaired) return clear(AlertKind::misconfigured, change.id, change.reason);
+  if (code == key_replaced)
+    return raise(AlertKind::key_replaced, about_host(change.reason.about, change.reason), now, now);
   if (code == standby_lacks) return raise(AlertKind::degraded, change, now, now + kPeerIsLate);
   if (code == standby_ready) return clear(AlertKind::degraded, change.id, change.reason);
   if (code == alert_failed || code == alert_works || change.to == "running") return;

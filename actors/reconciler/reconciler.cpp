@@ -60,6 +60,12 @@ void Reconciler::route(const input::SettingsChecked& input) {
       {.code = input.faults.empty() ? settings_repaired : settings_faulty, .detail = input.faults});
 }
 
+void Reconciler::route(const input::HostJoined& input) {
+  context_.report_pool({.code = input.replaces_key ? key_replaced : host_joined,
+                        .about = input.host.text,
+                        .detail = input.machine});
+}
+
 // The tail reports only the first failure of alert.command, and when the command works again.
 void Reconciler::route(const input::AlertDone& input) {
   const bool failing = input.failure.has_value();

@@ -54,6 +54,7 @@ class Reconciler {
   void route(const auto& input);
   void route(const input::NewSettings& input);
   void route(const input::SettingsChecked& input);
+  void route(const input::HostJoined& input);
   void route(const input::AlertDone& input);
   void route(const input::Ticked&) { ticked_ = true; }
   void reconcile(bool changed);

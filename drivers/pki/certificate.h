@@ -31,6 +31,12 @@ std::string certificate_in(const std::string& password);
 std::string digest_of(const X509& certificate);
 std::string digest_of(std::string_view text);
 
+/// The beginning of a public key's digest, which people can compare.
+inline std::string fingerprint_of(std::string_view public_key) {
+  constexpr std::size_t kDigits = 16;
+  return digest_of(public_key).substr(0, kDigits);
+}
+
 /// Random bytes from the kernel, as hex digits.
 std::string random_hex(std::size_t bytes);
 

@@ -3,8 +3,10 @@
 
 The hosts are folders, and their system programs only record their calls. tests/package has real ones.
 """
+import itertools
 import json
 import os
+import re
 import shutil
 import signal
 import socket
@@ -114,7 +116,7 @@ class Setup(unittest.TestCase):
         stranger = Host(self.folder, "srv3", "127.0.1.3")
         self.fails(stranger.type(line), "this line is for srv2, but this machine is srv3")
         self.assertFalse(stranger.has("/etc/nemuri"))
-        self.assertIn("srv2 has joined the pool. It sleeps by poweroff", self.succeeds(self.host.type(line)))
+        self.assertRegex(self.succeeds(self.host.type(line)), "srv2 has joined the pool, .*It sleeps by poweroff")
         self.fails(self.host.type(line), "was used before")
         self.until(lambda: self.hosts() == ["srv2"])
 
@@ -143,6 +145,25 @@ class Setup(unittest.TestCase):
         os.remove(f"{self.host.root}/broken")
         self.succeeds(self.host.type(line))
         self.fails(Host(self.folder, "clone", "127.0.1.2").type(self.line("clone")), "srv2 has the address")
+
+    def test_each_join_is_in_the_tail_and_a_replaced_key_is_an_alert(self):
+        def alerts():
+            return [alert["alert"] for alert in json.loads(self.succeeds(self.nemuri("status", "--json")))["alerts"]]
+
+        def join(host):
+            return re.search(r"the key \w+", self.succeeds(host.type(self.line("srv2"))))[0]
+
+        first, again = join(self.host), join(self.host)
+        self.assertEqual((first, alerts()), (again, []))
+        second = join(Host(self.folder, "srv2", "127.0.1.9"))
+        self.until(lambda: "key_replaced" in alerts())
+        with subprocess.Popen(["timeout", "60", NEMURI, "tail", "--since", "10m", "--config", self.config],
+                              stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True) as tail:
+            joins = list(itertools.islice((line for line in tail.stdout if "has joined" in line), 3))
+            tail.terminate()
+        for line in joins[:2]:
+            self.assertIn(f"srv2 has joined, with the address 127.0.1.2 and {first}", line)
+        self.assertIn(f"another machine has joined as srv2, with the address 127.0.1.9 and {second}", joins[2])
 
     def as_newcomer(self, line, command, key, *more):
         """Sends a command as somebody who has seen this line. `key` may contain {token}."""

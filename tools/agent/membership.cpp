@@ -10,6 +10,7 @@
 #include "drivers/member.h"
 #include "drivers/os/child.h"
 #include "drivers/os/private_files.h"
+#include "drivers/pki/certificate.h"
 #include "drivers/pki/pki.h"
 #include "drivers/redis/connection.h"
 #include "drivers/redis/keys.h"
@@ -135,7 +136,8 @@ struct Join {
       return Error{done.error().code,
                    done.error().detail + "; repair this, and type the line again"};
     static_cast<void>(drivers::redis::ask_once(controller, {"GETDEL", key()}));
-    std::printf("%s has joined the pool. It %s.\n", host.c_str(), welcome.sleep.c_str());
+    std::printf("%s has joined the pool, with the key %s. It %s.\n", host.c_str(),
+                drivers::pki::fingerprint_of(member.public_key).c_str(), welcome.sleep.c_str());
     return done;
   }
 };

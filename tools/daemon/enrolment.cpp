@@ -95,10 +95,12 @@ Result<Unit> lock_out(const std::string& state_dir, const std::string& host) {
 }
 
 Enrolment::Enrolment(reactor::Loop& loop, const drivers::redis::Endpoint& redis,
-                     const drivers::config::Loaded& config, std::function<void()> reload)
+                     const drivers::config::Loaded& config, std::function<void()> reload,
+                     Joined joined)
     : config_(config),
       keys_(config.settings.pool),
       reload_(std::move(reload)),
+      joined_(std::move(joined)),
       members_changed_(changed_at(state_dir() + kMembers)),
       redis_(loop, redis, {.up = [this] { publish_certificates(); }, .down = [](const auto&) {}}, 0,
              drivers::redis::Voice::silent),
@@ -153,7 +155,15 @@ void Enrolment::answer(const Application& application, Invitation invitation) {
   if (!drivers::pki::is_signed_by(application.signed_text(), application.signature,
                                   member.public_key))
     return;
+  const auto known = members_.find(invitation.host);
+  const bool replaces = known != members_.end() && known->second.public_key != member.public_key;
+  const bool was_admitted = !invitation.public_key.empty() && !invitation.objection;
   const auto admitted = admit(invitation.host, member);
+  if (admitted.ok() && (replaces || !was_admitted))
+    joined_({{invitation.host},
+             fmt::format("with the address {} and the key {}", member.address,
+                         drivers::pki::fingerprint_of(member.public_key)),
+             replaces});
   const auto host = std::ranges::find(config_.settings.hosts, actors::HostId{invitation.host},
                                       &actors::HostConfig::name);
   invitation.public_key = member.public_key;

@@ -5,6 +5,7 @@
 #include <filesystem>
 #include <functional>
 
+#include "actors/messages/input.h"
 #include "drivers/config/config.h"
 #include "drivers/config/members.h"
 #include "drivers/pki/pki.h"
@@ -23,10 +24,12 @@ reactor::Result<reactor::Unit> lock_out(const std::string& state_dir, const std:
 
 class Enrolment {
  public:
+  using Joined = std::function<void(const actors::input::HostJoined&)>;
+
   /// `reload` reads the settings again, and so changes `config`. It is called whenever a member
-  /// has been added or removed.
+  /// has been added or removed. `joined` is called once for each line that has admitted a host.
   Enrolment(reactor::Loop& loop, const drivers::redis::Endpoint& redis,
-            const drivers::config::Loaded& config, std::function<void()> reload);
+            const drivers::config::Loaded& config, std::function<void()> reload, Joined joined);
 
  private:
   void look();
@@ -41,6 +44,7 @@ class Enrolment {
   const drivers::config::Loaded& config_;
   const drivers::redis::Keys keys_;
   std::function<void()> reload_;
+  Joined joined_;
   drivers::config::Members members_;
   std::filesystem::file_time_type members_changed_;
   drivers::redis::Connection redis_;
