@@ -7,6 +7,7 @@ import json
 import os
 import pathlib
 import random
+import shutil
 import socket
 import time
 import unittest
@@ -24,7 +25,7 @@ FAULTS = [("crash", ["leader"], 10), ("freeze", ["leader"], 10), ("crash", ["lea
 ROUTE = {"h1": "h3", "h3": "h2", "h2": "h1"}  # of vm0; h3 sleeps without it
 
 
-@unittest.skipUnless(os.path.isdir("/etc/redis"), "needs Debian's redis-server")
+@unittest.skipUnless(shutil.which("redis-check-rdb"), "needs Debian's redis-tools")
 class Failover(PoolTest):
     hosts, guests = 4, ["vm0", "vm1"]
 

@@ -85,7 +85,7 @@ make_disk() {
   cp -r "$SCRATCH/first" "$disk/root/nemuri/build/packages"
   cp -r "$SCRATCH/second" "$disk/root/"
   chroot "$disk" apt-get install -y libvirt-daemon-system libvirt-daemon-driver-qemu libvirt-clients qemu-system-x86 &&
-    chroot "$disk" apt-get install -y --download-only /root/nemuri/build/packages/{nemuri,nemuri-agent}.deb redis-{server,sentinel} || return 1
+    chroot "$disk" apt-get install -y --download-only /root/nemuri/build/packages/{nemuri,nemuri-agent}.deb || return 1
   install -m 755 "$HERE/suspend" "$disk/usr/local/bin/suspend"
   printf '#!/bin/sh\n' >"$disk/root/nemuri/tools/package"
   cat >"$disk/usr/local/bin/ethtool" <<'END'
@@ -315,7 +315,10 @@ check "a new pool" new_pool
 check "it has a host in maintenance" soon on srv1 'nemuri maintenance srv3 --no-wait'
 check "docs/standby.md" type_standby_page
 check "the standby is ready" soon shows '^standby srv2 .*, ready'
-check "Debian's open Sentinel does not run" on_all '! ss -ltn | grep :26379'
+check "no open Redis or Sentinel runs" on_all '! ss -ltn | grep -E ":2?6379"'
+check "Redis has its own user" on_all 'test "$(stat -c %U "/proc/$(systemctl show -P MainPID nemuri-redis)")" = nemuri-redis'
+check "both servers start again with their data" on srv3 'systemctl restart nemuri-redis nemuri-sentinel'
+check "the standby is ready again" soon shows '^standby srv2 .*, ready'
 check "srv3 never sleeps, because of its Redis" soon on srv1 'nemuri status --power | grep "^srv3 .*redis-sentinel"'
 check "a second pool has its own unit" on srv1 'nemuri init --config /etc/nemuri/lab.yaml; systemctl is-active nemuri@lab nemuri
   nemuri status --config /etc/nemuri/lab.yaml | grep "^pool lab"'

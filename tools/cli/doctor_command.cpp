@@ -101,9 +101,9 @@ void add_advice_on_failover(const Loaded& config, std::vector<std::string>& out)
   const auto redis = drivers::redis::endpoint_of(config.drivers, config.settings.pool);
   if (!redis.ok()) return;
   if (const auto failing = failing_sentinels(redis.value()); !failing.empty())
-    out.push_back("These Sentinels name no working Redis: " + to_string(failing) +
-                  "\n  fix: check their machines, and the units redis-sentinel@nemuri and "
-                  "redis-server@nemuri there");
+    out.push_back(
+        "These Sentinels name no working Redis: " + to_string(failing) +
+        "\n  fix: check their machines, and the units nemuri-sentinel and nemuri-redis there");
 }
 
 void add_advice_on_cloud(const Loaded& config, PoolSeen& pool) {

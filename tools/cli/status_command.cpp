@@ -196,11 +196,10 @@ class StatusPrinter {
   // A pool with a single controller and its own Redis has nothing to say here.
   void control_plane(const api::ControlPlane& plane) const {
     if (plane.redis)
-      paragraph(
-          fmt::format("redis   {} with {}", plane.redis->master,
-                      plane.redis->replicas > 1
-                          ? std::to_string(plane.redis->replicas) + " replicas"
-                          : "ONLY 1 REPLICA; check the unit redis-server@nemuri on each machine"));
+      paragraph(fmt::format("redis   {} with {}", plane.redis->master,
+                            plane.redis->replicas > 1
+                                ? std::to_string(plane.redis->replicas) + " replicas"
+                                : "ONLY 1 REPLICA; check the unit nemuri-redis on each machine"));
     if (plane.controllers.size() < 2) return;
     for (const api::ControllerStatus& one : plane.controllers) {
       const char* ready = one.role == api::ControllerRole::standby ? ", ready" : "";

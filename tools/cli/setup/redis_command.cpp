@@ -34,42 +34,60 @@ constexpr int kSentinelPort = 7382;
 
 // One script for all machines. All servers have one certificate, and the password ends with its
 // digest. The servers bind to all addresses, because systemd may start them before the network.
+// Debian's packages of the servers would start a Redis without a password, whose user could read
+// the certificate's key. redis-tools has the same program, which acts by the name under which it
+// runs.
 constexpr const char* kSentinelScript = R"sh(set -eu
 umask 077
 fail() {{ echo "$(uname -n): $*" >&2; exit 1; }}
 own=$(for address in {machines}; do [ -z "$(ip -o addr show to "$address")" ] || echo "$address"; done | head -n 1)
 [ -n "$own" ] || fail "this machine has none of the addresses {machines}"
 [ "$(id -u)" = 0 ] || fail "run this script as root"
-had_redis=$(command -v redis-server || true)
-if [ -z "$had_redis" ] || ! command -v redis-sentinel >/dev/null; then
-  DEBIAN_FRONTEND=noninteractive apt-get install -y -q redis-server redis-sentinel </dev/null >/dev/null
-  [ -n "$had_redis" ] || systemctl disable -q --now redis-server
-fi
-as_redis() {{ setpriv --reuid redis --regid redis --clear-groups "$@"; }}
-put() {{ as_redis tee "$1" >/dev/null; }}
-cd /etc/redis
-# Debian starts an example Sentinel, which lets everybody in.
-! grep -qs '^sentinel monitor mymaster 127.0.0.1 ' sentinel.conf || systemctl disable -q --now redis-sentinel
-if [ -e sentinel-nemuri.conf ]; then
-  case $(as_redis cat sentinel-nemuri.conf) in
+R=${{NEMURI_ROOT:-}}
+bin=$R/usr/local/libexec/nemuri-redis state=$R/var/lib/nemuri-redis units=$R/etc/systemd/system
+command -v redis-check-rdb >/dev/null ||
+  DEBIAN_FRONTEND=noninteractive apt-get install -y -q redis-tools </dev/null >/dev/null
+unit() {{ # unit NAME PROGRAM
+  ln -sf "$(command -v redis-check-rdb)" "$bin/$2"
+  cat >"$units/nemuri-$1.service" <<END
+[Unit]
+Description=$2 for nemuri
+After=network.target
+
+[Service]
+Type=notify
+ExecStart=$bin/$2 $state/$1.conf --supervised systemd
+Restart=always
+User=nemuri-redis
+DynamicUser=yes
+StateDirectory=nemuri-redis
+StateDirectoryMode=0700
+
+[Install]
+WantedBy=multi-user.target
+END
+}}
+(umask 022 && mkdir -p "$bin" "$units" "${{state%/*}}" && unit redis redis-server && unit sentinel redis-sentinel)
+if [ -e "$state/sentinel.conf" ]; then
+  case $(cat "$state/sentinel.conf") in
     *{password}*) ;;
-    *) fail "another pool has set up /etc/redis/sentinel-nemuri.conf" ;;
+    *) fail "another pool has set up $state" ;;
   esac
 else
-  as_redis mkdir -p /var/lib/redis/nemuri
-  echo '{pem}' | put nemuri.pem
-  common='port 0
+  mkdir -p "$state" && cd "$state"
+  echo '{pem}' >tls.pem
+  common="port 0
 bind * -::*
 protected-mode no
-tls-cert-file /etc/redis/nemuri.pem
-tls-key-file /etc/redis/nemuri.pem
-tls-ca-cert-file /etc/redis/nemuri.pem
+tls-cert-file $state/tls.pem
+tls-key-file $state/tls.pem
+tls-ca-cert-file $state/tls.pem
 tls-auth-clients no
 tls-replication yes
-dir /var/lib/redis/nemuri
+dir $state
 user default off resetpass ~* &* +@all
-user {user} on >{password} ~* &* +@all'
-  put redis-nemuri.conf <<END
+user {user} on >{password} ~* &* +@all"
+  cat >redis.conf <<END
 $common
 tls-port 7381
 replica-announce-ip $own
@@ -86,7 +104,7 @@ save ""
 maxmemory {memory}
 hash-max-listpack-entries 0
 END
-  put sentinel-nemuri.conf <<END
+  cat >sentinel.conf <<END
 $common
 tls-port {port}
 sentinel announce-ip $own
@@ -99,7 +117,7 @@ sentinel down-after-milliseconds nemuri 3000
 sentinel failover-timeout nemuri 4000
 END
 fi
-systemctl enable -q --now redis-server@nemuri redis-sentinel@nemuri
+systemctl enable -q --now nemuri-redis nemuri-sentinel
 echo "$(uname -n): Redis and Sentinel run on the ports 7381 and {port}, with TLS."
 )sh";
 

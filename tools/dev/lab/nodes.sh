@@ -29,29 +29,31 @@ node_is_idle() { [ -z "$(node_processes "$1")" ]; }
 make_node() {
   local node=$1 home pid
   home=$(node_home "$node")
-  install -d -o redis -g redis "$home"/{etc,lib} && mkdir -m 700 "$home/nemuri" || return 1
+  mkdir -p "$home" && mkdir -m 700 "$home/nemuri" || return 1
   setsid unshare --net --mount --uts bash -c 'exec -a nemuri-lab-node sleep infinity' </dev/null >/dev/null 2>&1 &
   pid=$!
   disown
   echo "$pid" >"$home/init.pid"
   wait_until 5 grep -qx sleep "/proc/$pid/comm" && in_node "$node" hostname "$node" || return 1
-  case $node in
-    c2) in_node c2 mount --bind "$home/nemuri" "$LAB/nemuri" ;;
-    r?) in_node "$node" mount --bind "$home/etc" /etc/redis && in_node "$node" mount --bind "$home/lib" /var/lib/redis ;;
-  esac || return 1
+  [ "$node" != c2 ] || in_node c2 mount --bind "$home/nemuri" "$LAB/nemuri" || return 1
   ip link add "$(veth_of "$node")" master "$BRIDGE" up type veth peer name up0 netns "$pid" &&
     in_node "$node" sh -c "ip link set lo up && ip link set up0 up && ip addr add $(address_of "$node")/24 dev up0"
 }
 
-# The nodes have no systemd, and need not have Debian's package of Sentinel, which is only a link.
+# The nodes have no systemd.
 make_programs() {
   local bin=$LAB/nodes/bin
-  mkdir -p "$bin" && ln -s "$NEMURI" "$bin/nemuri" && ln -s /bin/true "$bin/systemctl" &&
-    ln -s "$(command -v redis-server)" "$bin/redis-sentinel"
+  mkdir -p "$bin" && ln -s "$NEMURI" "$bin/nemuri" && ln -s /bin/true "$bin/systemctl"
 }
 
 start_in_node() {
   in_node "$1" setsid -f "${@:2}" </dev/null >>"$(node_home "$1")/log" 2>&1
+}
+
+start_unit() { # start_unit NODE UNIT
+  local words
+  read -ra words < <(sed -n 's/^ExecStart=//; T; s/ --supervised systemd//p' "$(node_home "$1")/etc/systemd/system/$2.service")
+  start_in_node "$1" "${words[@]}"
 }
 
 start_node() {
@@ -59,7 +61,7 @@ start_node() {
   node_is_idle "$1" || return 0
   case $1 in
     c?) start_in_node "$1" nemuri run --config "$LAB/nemuri/conf.yaml" ;;
-    r?) start_in_node "$1" redis-server /etc/redis/redis-nemuri.conf && start_in_node "$1" redis-sentinel /etc/redis/sentinel-nemuri.conf ;;
+    r?) start_unit "$1" nemuri-redis && start_unit "$1" nemuri-sentinel ;;
   esac
 }
 end_node() { signal_node "$1" "$2"; wait_until 90 node_is_idle "$1" || die "$1: its processes do not end"; }
@@ -71,7 +73,8 @@ leads() { nemuri_in "$1" status 2>/dev/null | grep -q '^pool lab: leading'; }
 set_up_redis() {
   local node addresses=("$(address_of r1)" "$(address_of r2)" "$(address_of r3)") sentinels
   for node in r1 r2 r3; do
-    nemuri_in c1 redis script "${addresses[@]}" | in_node "$node" sh >/dev/null && start_node "$node" || return 1
+    nemuri_in c1 redis script "${addresses[@]}" | in_node "$node" env "NEMURI_ROOT=$(node_home "$node")" sh >/dev/null &&
+      start_node "$node" || return 1
   done
   sentinels=$(printf '%s:7382,' "${addresses[@]}")
   nemuri_in c1 redis use "sentinel://${sentinels%,}/nemuri"
@@ -83,7 +86,7 @@ lab_standby() {
   [ $# = 0 ] || bad_usage
   [ -n "$(hosts)" ] || die "no lab is up in $LAB"
   [ ! -d "$LAB/nodes" ] || die "the lab has its nodes already"
-  [ -d /etc/redis ] || die "this needs Debian's package redis-server"
+  command -v redis-check-rdb >/dev/null || die "this needs Debian's package redis-tools"
   make_programs && install -d -m 700 "$LAB/nemuri" && ip link add "$MINORITY" up type bridge || exit 1
   for node in $NODES; do make_node "$node" || die "cannot make $node"; done
   [ -e "$LAB/nemuri/conf.yaml" ] || lab_conf >"$LAB/nemuri/conf.yaml"
