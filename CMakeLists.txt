@@ -24,7 +24,9 @@ add_compile_options($<$<NOT:$<CONFIG:Release>>:-Werror>)
 if(NOT CMAKE_BUILD_TYPE)
   string(APPEND CMAKE_CXX_FLAGS " -Og")
 endif()
-set(CMAKE_CXX_FLAGS_RELEASE -O2)
+# The hardening is that of dpkg-buildflags with hardening=+all.
+set(CMAKE_CXX_FLAGS_RELEASE "-O2 -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2 -fstack-protector-strong -Werror=format-security")
+set(CMAKE_EXE_LINKER_FLAGS_RELEASE -Wl,-z,relro,-z,now)
 if(SANITIZE STREQUAL "address")
   add_compile_options(-fsanitize=address,undefined -fno-sanitize-recover=all
                       -fno-omit-frame-pointer -g1 -D_GLIBCXX_ASSERTIONS)

@@ -62,6 +62,16 @@ on_all() {
 
 make_packages() { "$REPO/tools/package" "$SCRATCH/first" && "$REPO/tools/package" "$SCRATCH/second"; }
 
+are_hardened() {
+  local program sign
+  for program in nemuri nemuri-agent; do
+    dpkg --fsys-tarfile "$SCRATCH/first/$program.deb" | tar -xO "./usr/bin/$program" >"$SCRATCH/program"
+    for sign in 'Flags:.*NOW.*PIE' GNU_RELRO __stack_chk_fail '_chk@'; do
+      readelf -W --dynamic --segments --dyn-syms "$SCRATCH/program" | grep -m 1 "$sign" || return 1
+    done
+  done
+}
+
 quick_start() { # quick_start N: the commands of its Nth block
   awk -v wanted="$1" '/^## / { here = /^## Quick start/ }
     here && /^```/ { inside = $0 != "```" && ++block == wanted; next }
@@ -244,6 +254,7 @@ standby_shows() { on srv2 'nemuri status --wide' | grep -E "$1"; }
 
 check "two versions of the packages" make_packages
 check "lintian finds no error" lintian --allow-root --fail-on error "$SCRATCH"/first/*.deb
+check "the programs are hardened" are_hardened
 check "three machines with systemd" make_machines
 check "they boot" boot_all
 check "quick start: at most five commands" few_commands
