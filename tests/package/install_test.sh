@@ -273,6 +273,7 @@ check "the VM has survived the join" on srv2 'virsh domstate vm1 | grep running'
 check "libvirt refuses a client without the pool's certificate" stranger_is_refused
 check "run --check names a password that it cannot read" password_of_root
 check "a second join keeps these settings" on srv1 'nemuri host add srv1 | sh; grep suspend-command /etc/nemuri/agent.ini'
+check "each unit has a sandbox" on srv1 'for unit in nemuri nemuri-{agent,renew,autostart}; do systemd-analyze security --threshold=40 $unit.service; done'
 check "a certificate expires" certificate_expires
 check "the timer's service renews it" on srv2 'systemctl is-enabled nemuri-renew.timer; systemctl start nemuri-renew'
 for host in "${MACHINES[@]}"; do check "the controller shows $host" soon shows "^$host .* awake "; done
