@@ -161,7 +161,7 @@ TEST_CASE_FIXTURE(Served,
   ask_redis({"SET", invitation, "for h1"});
   Connection h1{loop, newcomer, {}, 1};
   CHECK(ask(loop, h1, {"GETDEL", invitation}).value().text == "for h1");
-  CHECK(ask(loop, h1, {"GETDEL", invitation}).value().text.empty());
+  CHECK(ask(loop, h1, {"GETDEL", invitation}).error().detail.starts_with("WRONGPASS"));
   for (const Words& words : Commands{{"GETDEL", keys.lease()},
                                      {"GET", keys.join("1")},
                                      {"KEYS", "*"},
