@@ -328,7 +328,8 @@ check "it has a host in maintenance" soon on srv1 'nemuri maintenance srv3 --no-
 check "docs/standby.md" type_standby_page
 check "the standby is ready" soon shows '^standby srv2 .*, ready'
 check "no open Redis or Sentinel runs" on_all '! ss -ltn | grep -E ":2?6379"'
-check "Redis has its own user" on_all 'test "$(stat -c %U "/proc/$(systemctl show -P MainPID nemuri-redis)")" = nemuri-redis'
+check "Redis has its own user" on_all 'user=$(stat -c %u "/proc/$(systemctl show -P MainPID nemuri-redis)")
+  test "$user" = "$(systemctl show -P UID nemuri-redis)"; test -z "$(cut -d : -f 3 /etc/passwd | grep -x "$user")"'
 check "both servers start again with their data" on srv3 'systemctl restart nemuri-redis nemuri-sentinel'
 check "the standby is ready again" soon shows '^standby srv2 .*, ready'
 check "srv3 never sleeps, because of its Redis" soon on srv1 'nemuri status --power | grep "^srv3 .*redis-sentinel"'
