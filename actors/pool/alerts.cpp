@@ -51,7 +51,8 @@ std::vector<Alert> Alerts::on(Instant now, const AlertSettings& settings,
   for (Open& one : open_) {
     const Alert& alert = one.alert;
     const bool expires = alert.kind == AlertKind::lost || alert.kind == AlertKind::key_replaced;
-    const bool old = expires && alert.times > 0 && now - alert.since >= settings.lost_for;
+    const Duration lasts = alert.kind == AlertKind::lost ? settings.lost_for : settings.every;
+    const bool old = expires && alert.times > 0 && now - alert.since >= lasts;
     if (old) clear(alert.kind, alert.id, {.code = alert_expired, .values = {alert.times}});
     if (take_step(now, settings, one)) out.push_back(alert);
   }

@@ -250,7 +250,7 @@ Table alerts(actors::AlertSettings& a, AlertCommand& c) {
       {"alert.held_after", time(a.held_after, 0, kDay),
        "There is an alert if nemuri cannot act for this time."},
       {"alert.lost_for", time(a.lost_for, 0, 30 * kDay),
-       "A lost VM or a replaced key is reported for at most this long. 0s: once."}};
+       "A lost VM is reported for at most this long. 0s: once."}};
 }
 
 Table redis(RedisSettings& r) {

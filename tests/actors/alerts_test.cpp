@@ -144,7 +144,7 @@ TEST_CASE("alerts: a VM is lost, with lost_for 0s: told once") {
   CHECK(people.after(15min) == Told{"lost cleared 1"});
 }
 
-TEST_CASE("alerts: each replaced key is told for a day, or until its host is removed") {
+TEST_CASE("alerts: each replaced key is told once, because a reinstall replaces it, too") {
   People people;
   const auto replaced = [](const char* host) {
     Change change = pool("running", "running", ReasonCode::key_replaced);
@@ -155,7 +155,7 @@ TEST_CASE("alerts: each replaced key is told for a day, or until its host is rem
   CHECK(people.hear({replaced("h1"), replaced("h2")}) == Told(2, "key_replaced raised 1"));
   people.alerts.dropped({"h1"});
   CHECK(people.after(1min) == Told{"key_replaced cleared 1"});
-  CHECK(people.after(24h) == Told{"key_replaced cleared 1"});
+  CHECK(people.after(14min) == Told{"key_replaced cleared 1"});
   CHECK(people.last.name == "h2");
 }
 
