@@ -24,8 +24,12 @@ add_compile_options($<$<NOT:$<CONFIG:Release>>:-Werror>)
 if(NOT CMAKE_BUILD_TYPE)
   string(APPEND CMAKE_CXX_FLAGS " -Og")
 endif()
-# The hardening is that of dpkg-buildflags with hardening=+all.
-set(CMAKE_CXX_FLAGS_RELEASE "-O2 -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2 -fstack-protector-strong -Werror=format-security")
+# The hardening is that of Debian 13's dpkg-buildflags, with hardening=+all.
+set(CMAKE_CXX_FLAGS_RELEASE
+    "-O2 -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2 -fstack-protector-strong -fstack-clash-protection -Werror=format-security")
+if(CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
+  string(APPEND CMAKE_CXX_FLAGS_RELEASE " -fcf-protection")
+endif()
 set(CMAKE_EXE_LINKER_FLAGS_RELEASE -Wl,-z,relro,-z,now)
 if(SANITIZE STREQUAL "address")
   add_compile_options(-fsanitize=address,undefined -fno-sanitize-recover=all
