@@ -1,5 +1,6 @@
 #include "drivers/pki/certificate.h"
 
+#include <fmt/ranges.h>
 #include <openssl/evp.h>
 #include <openssl/pem.h>
 #include <openssl/ssl.h>
@@ -27,13 +28,7 @@ constexpr std::size_t kDigestLength = 64;
 using Digest = std::array<unsigned char, EVP_MAX_MD_SIZE>;
 
 std::string to_hex(const unsigned char* bytes, std::size_t size) {
-  constexpr std::string_view kDigits = "0123456789abcdef";
-  std::string text;
-  for (std::size_t i = 0; i < size; ++i) {
-    text.push_back(kDigits[bytes[i] >> 4U]);
-    text.push_back(kDigits[bytes[i] & 15U]);
-  }
-  return text;
+  return fmt::format("{:02x}", fmt::join(bytes, bytes + size, ""));
 }
 
 // OpenSSL needs much time for a hello with long lists of signature algorithms.

@@ -171,6 +171,10 @@ class Setup(unittest.TestCase):
         return self.succeeds(run("redis-cli", "--tls", "--insecure", "-p", address.split(":")[1], "--user", "nemuri-newcomer", command,
                                  f"nemuri:{{{pool}}}:" + key.format(token=token), *more, env={**os.environ, "REDISCLI_AUTH": token}))
 
+    def as_controller(self, command, key):
+        return self.succeeds(run("redis-cli", "-s", f"{self.state}/redis/redis.sock", "--user", "nemuri-controller", command,
+                                 f"nemuri:{{default}}:{key}", env={**os.environ, "REDISCLI_AUTH": read(f"{self.state}/secrets/controller").strip()}))
+
     def test_a_second_holder_of_the_line_cannot_read_the_welcome(self):
         line = self.line("srv2")
         write(f"{self.host.root}/broken", "")
@@ -187,7 +191,7 @@ class Setup(unittest.TestCase):
                   "public_key": key, "has_s3": False, "migration_tls": False}
         application = {"token": line.split()[1].split("/")[2], "member": member, "signature": "3006020101020101"}
         self.assertEqual(self.as_newcomer(line, "SET", "application", json.dumps(application)), "OK\n")
-        time.sleep(1)  # the controller looks four times a second
+        self.until(lambda: self.as_controller("EXISTS", "application") == "0\n")
         self.succeeds(self.host.type(line))
 
     def test_other_certificates_stay_and_a_new_libvirt_encrypts_migrations(self):
