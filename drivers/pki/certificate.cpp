@@ -27,10 +27,6 @@ constexpr std::size_t kDigestLength = 64;
 
 using Digest = std::array<unsigned char, EVP_MAX_MD_SIZE>;
 
-std::string to_hex(const unsigned char* bytes, std::size_t size) {
-  return fmt::format("{:02x}", fmt::join(bytes, bytes + size, ""));
-}
-
 // OpenSSL needs much time for a hello with long lists of signature algorithms.
 int refuse_long_lists(SSL* ssl, int* /*alert*/, void* /*argument*/) {
   constexpr std::size_t kMax = 256;  // bytes; usual clients send about 50
@@ -104,6 +100,10 @@ std::string digest_of(std::string_view text) {
       EVP_Digest(text.data(), text.size(), digest.data(), &size, EVP_sha256(), nullptr);
   INVARIANT(done == 1);
   return to_hex(digest.data(), size);
+}
+
+std::string to_hex(const unsigned char* bytes, std::size_t size) {
+  return fmt::format("{:02x}", fmt::join(bytes, bytes + size, ""));
 }
 
 std::string random_hex(std::size_t bytes) {

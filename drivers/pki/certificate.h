@@ -37,6 +37,7 @@ inline std::string fingerprint_of(std::string_view public_key) {
   return digest_of(public_key).substr(0, kDigits);
 }
 
+std::string to_hex(const unsigned char* bytes, std::size_t size);
 /// Random bytes from the kernel, as hex digits.
 std::string random_hex(std::size_t bytes);
 

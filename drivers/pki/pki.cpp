@@ -1,11 +1,12 @@
 #include "drivers/pki/pki.h"
 
-#include <fmt/ranges.h>
+#include <openssl/rsa.h>
 #include <openssl/x509v3.h>
 
 #include <array>
 #include <memory>
 
+#include "drivers/pki/certificate.h"
 #include "drivers/pki/owned.h"
 #include "reactor/invariant.h"
 
@@ -79,6 +80,13 @@ std::optional<std::string> sign(X509* certificate, X509* issuer, EVP_PKEY* key,
   return printed([&](BIO* to) { return PEM_write_bio_X509(to, certificate); });
 }
 
+std::string private_pem(const Owned<EVP_PKEY>& key) {
+  INVARIANT(key);
+  return printed([&](BIO* to) {
+    return PEM_write_bio_PrivateKey(to, key.get(), nullptr, nullptr, 0, nullptr, nullptr);
+  });
+}
+
 std::string alternative_names(const std::vector<std::string>& addresses) {
   std::string out;
   for (const std::string& address : addresses) {
@@ -91,11 +99,12 @@ std::string alternative_names(const std::vector<std::string>& addresses) {
 }  // namespace
 
 std::string new_key() {
-  const Owned<EVP_PKEY> key{EVP_EC_gen("P-256")};
-  INVARIANT(key);
-  return printed([&](BIO* to) {
-    return PEM_write_bio_PrivateKey(to, key.get(), nullptr, nullptr, 0, nullptr, nullptr);
-  });
+  return private_pem(Owned<EVP_PKEY>{EVP_EC_gen("P-256")});
+}
+
+std::string new_rsa_key() {
+  constexpr unsigned kBits = 3'072;
+  return private_pem(Owned<EVP_PKEY>{EVP_RSA_gen(kBits)});
 }
 
 bool is_private_key(const std::string& pem) {
@@ -126,14 +135,18 @@ std::optional<std::string> Authority::issue(const Subject& subject, int days) co
   const auto own_key = parse(PEM_read_bio_PrivateKey, key);
   const auto issuer = parse(PEM_read_bio_X509, certificate);
   const auto their_key = parse(PEM_read_bio_PUBKEY, subject.public_key);
-  if (!own_key || !issuer || !their_key) return std::nullopt;
+  const auto owner = parse(PEM_read_bio_PUBKEY,
+                           subject.owner_key.empty() ? subject.public_key : subject.owner_key);
+  if (!own_key || !issuer || !their_key || !owner) return std::nullopt;
   Extensions extensions{{NID_basic_constraints, "critical,CA:FALSE"},
                         {NID_ext_key_usage, "serverAuth,clientAuth"},
                         {NID_authority_key_identifier, "keyid"}};
   if (!subject.addresses.empty())
     extensions.emplace_back(NID_subject_alt_name, alternative_names(subject.addresses));
-  return sign(unsigned_certificate(their_key.get(), subject.name, days).get(), issuer.get(),
-              own_key.get(), extensions);
+  if (!subject.key_usage.empty()) extensions.emplace_back(NID_key_usage, subject.key_usage);
+  const auto made = unsigned_certificate(their_key.get(), subject.name, days);
+  X509_set_serialNumber(made.get(), serial_of(owner.get()).get());
+  return sign(made.get(), issuer.get(), own_key.get(), extensions);
 }
 
 std::optional<std::string> Authority::revoke(const std::vector<std::string>& public_keys) const {
@@ -166,8 +179,7 @@ std::string signature_of(const std::string& text, const std::string& key) {
   std::vector<unsigned char> signature(size);
   INVARIANT(EVP_DigestSign(context.get(), signature.data(), &size, bytes_of(text), text.size()) ==
             1);
-  signature.resize(size);
-  return fmt::format("{:02x}", fmt::join(signature, ""));
+  return to_hex(signature.data(), size);
 }
 
 bool is_signed_by(const std::string& text, const std::string& signature,

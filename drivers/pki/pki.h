@@ -1,4 +1,4 @@
-// Keys and X.509 certificates, all as PEM text. Keys are ECDSA P-256.
+// Keys and X.509 certificates, all as PEM text. Keys are ECDSA P-256, except those for QEMU.
 // Source: libvirt's kbase "TLS x509 certificate setup".
 #pragma once
 
@@ -12,6 +12,7 @@ namespace drivers::pki {
 inline constexpr int kForEverDays = 36'500;
 
 std::string new_key();
+std::string new_rsa_key();
 bool is_private_key(const std::string& pem);
 /// None: the text has neither a private key, a public key nor a certificate.
 std::optional<std::string> public_key_in(const std::string& pem);
@@ -22,6 +23,9 @@ struct Subject {
   std::string name;
   std::vector<std::string> addresses;  ///< IP addresses or host names, at which others reach it
   std::string public_key;
+  /// The certificate is revoked together with this public key. Empty: with `public_key`.
+  std::string owner_key{};
+  std::string key_usage{};  ///< as in OpenSSL's configuration; empty: any
 };
 
 struct Authority {
