@@ -79,6 +79,7 @@ struct MigrationSettings {
   std::optional<std::int64_t> max_parallel{};  ///< none: half the number of hosts, at least 16
   std::int64_t bandwidth_mib_s = 0;            ///< 0: no limit
   std::int64_t postcopy_bandwidth_mib_s = 0;   ///< 0: no limit
+  bool tls = true;                             ///< between hosts that can
   Duration max_downtime{1'000};                ///< the longest pause with which a precopy may end
   /// A precopy is given up after so many passes without progress. None: only at its size limit.
   /// conf.yaml has no key for this.
@@ -94,7 +95,7 @@ struct MigrationSettings {
   Duration max_cool_down{1'800'000};
   Duration quarantine{1'800'000};  ///< the target of a migration that lost a VM gets no VMs
   static void fields(auto& archive, auto& self) {
-    archive("mode", self.mode)("bandwidth_mib_s", self.bandwidth_mib_s);
+    archive("mode", self.mode)("tls", self.tls)("bandwidth_mib_s", self.bandwidth_mib_s);
     archive("postcopy_bandwidth_mib_s", self.postcopy_bandwidth_mib_s);
     archive("max_downtime_ms", self.max_downtime)("max_useless_passes", self.max_useless_passes);
     archive("poll_interval_ms", self.poll_interval)("status_timeout_ms", self.status_timeout);

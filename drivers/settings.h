@@ -38,7 +38,6 @@ struct LibvirtSettings {
   reactor::Duration max_reconnect_pause{10'000};
   /// The folder with the controller's certificate. Empty: libvirt looks in its usual places.
   std::string pki_path{};
-  std::set<actors::HostId> migration_tls{};  ///< migrations between two of these are encrypted
 };
 
 /// The command socket's path is the tail socket's path plus this suffix.

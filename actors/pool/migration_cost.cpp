@@ -121,9 +121,10 @@ ports::MigrationMethod method_for(const Pool& pool, const VmId& vm, const Host& 
   const Vm& known = pool.vms.at(vm);
   const bool may_grow = may_be_postcopy(mode) && transfer.memory < known.max_memory;
   const auto move = pool.move_to(target, vm);
-  if (const auto mbit = link_mbit(pool.hosts.at(known.actor.host()), target);
+  const Host& source = pool.hosts.at(known.actor.host());
+  if (const auto mbit = link_mbit(source, target);
       mbit && move && !may_grow && !known.qemu_differs && allows_streams(*move, mode))
-    out.streams = std::min((*mbit + kMbitOfStream - 1) / kMbitOfStream, kMaxStreams);
+    out.streams = std::min((*mbit - 1) / stream_mbit(source, target) + 1, kMaxStreams);
   return out;
 }
 

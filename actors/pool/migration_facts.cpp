@@ -43,7 +43,8 @@ ports::MigrateCall call_of(const Pool& pool, const MigrationPlan& plan) {
           .bandwidth_mib_s = settings.bandwidth_mib_s,
           .postcopy_bandwidth_mib_s = settings.postcopy_bandwidth_mib_s,
           .target_uri = checked_uri(pool, target),
-          .migration_address = info ? info->migration_address : std::string{}};
+          .migration_address = info ? info->migration_address : std::string{},
+          .tls = settings.tls && can_encrypt(pool.hosts.at(plan.source), target)};
 }
 
 ports::AgentCommand closing_command(const Pool& pool, const MigrationPlan& plan,

@@ -178,6 +178,19 @@ Kib Pool::memory_of(const VmId& id) const {
   return vm.max_memory - std::min(vm.reclaimable, vm.max_memory) + settings.vm_overhead;
 }
 
+bool can_encrypt(const Host& source, const Host& target) {
+  const auto can = [](const Host& host) {
+    const auto& info = host.actor.info();
+    return info && info->facts && info->facts->migration_tls == true;
+  };
+  return can(source) && can(target);
+}
+
+std::int64_t stream_mbit(const Host& source, const Host& target) {
+  constexpr std::int64_t kPlain = 10'000, kEncrypted = 2'500;
+  return can_encrypt(source, target) ? kEncrypted : kPlain;
+}
+
 std::optional<std::int64_t> link_mbit(const Host& source, const Host& target) {
   static constexpr std::int64_t kMax = 1'000'000;
   const auto of = [](const Host& host) {
@@ -205,7 +218,7 @@ void MigrationSpeed::add(Kib sent, Duration took) {
 Kib MigrationSpeed::between(const Host& source, const Host& target) const {
   constexpr std::int64_t kKibOfMbit = 110, kUsualMbit = 1'000, kMaxSlowdown = 50;
   const auto mbit = link_mbit(source, target);
-  const Kib nominal{std::min(mbit.value_or(kUsualMbit), kMbitOfStream) * kKibOfMbit};
+  const Kib nominal{std::min(mbit.value_or(kUsualMbit), stream_mbit(source, target)) * kKibOfMbit};
   if (took_ <= Duration{}) return nominal;
   const Kib measured = std::max(sent_ * 1'000 / took_.count(), nominal / kMaxSlowdown);
   return mbit ? std::min(measured, Kib{*mbit * kKibOfMbit}) : measured;

@@ -247,8 +247,9 @@ struct DeferredMove {
 /// The speed of the slower network card. None: an agent does not know that of its host.
 std::optional<std::int64_t> link_mbit(const Host& source, const Host& target);
 
+bool can_encrypt(const Host& source, const Host& target);
 /// What one connection of a migration carries at most. Source: libvirt.md §8.
-inline constexpr std::int64_t kMbitOfStream = 10'000;
+std::int64_t stream_mbit(const Host& source, const Host& target);
 
 /// How fast the last migrations were that had a link for themselves.
 class MigrationSpeed {

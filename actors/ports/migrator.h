@@ -53,6 +53,7 @@ struct MigrateCall {
   std::int64_t postcopy_bandwidth_mib_s = 0;  ///< 0: no limit
   std::string target_uri;         ///< libvirt of the target, as the source's libvirtd reaches it
   std::string migration_address;  ///< the target's address for migrations; empty: libvirt chooses
+  bool tls = false;               ///< QEMU encrypts the memory
 };
 
 class Migrator {

@@ -218,6 +218,8 @@ struct HostFacts {
   std::optional<bool> manager_postcopy{};
   /// The speed of the network card for migrations, in Mbit/s. None: Linux does not tell it.
   std::optional<std::int64_t> link_mbit{};
+  /// True: QEMU has a certificate of the pool, so it can encrypt migrations.
+  std::optional<bool> migration_tls{};
   static void fields(auto& archive, auto& self) {
     archive("v", self.version)("userfaultfd", self.userfaultfd)("qemu_user", self.qemu_user);
     archive("first_port", self.first_port)("last_port", self.last_port);
@@ -225,6 +227,7 @@ struct HostFacts {
     archive("machine", self.machine)("can_suspend", self.can_suspend);
     archive("manager_postcopy", self.manager_postcopy)("services", self.services);
     archive("objects", self.objects)("link_mbit", self.link_mbit);
+    archive("migration_tls", self.migration_tls);
   }
   friend bool operator==(const HostFacts&, const HostFacts&) = default;
 };

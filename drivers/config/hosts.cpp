@@ -105,12 +105,11 @@ std::vector<WakeMethodSettings> wake_methods_of(const Member& member, IpmiSettin
 
 // conf.yaml wins over what the host has reported.
 void add_report(const Reader& reader, const std::string& label, const Member& member, Host& host,
-                DriverSettings& into) {
+                const DriverSettings& drivers) {
   if (!reader.places().contains(label + "wake"))
-    host.power.wake = wake_methods_of(member, into.wake.bmc);
+    host.power.wake = wake_methods_of(member, drivers.wake.bmc);
   if (!reader.places().contains(label + "may_sleep"))
     host.plan.may_sleep = !host.power.wake.empty();
-  if (member.migration_tls) into.libvirt.migration_tls.insert(host.plan.name);
 }
 
 void read_host(Reader& reader, const YAML::Node& node, std::size_t place, const Members& members,

@@ -138,6 +138,9 @@ Table migration(actors::MigrationSettings& m, actors::FlappingSettings& f) {
        "if the copy would not end ([migration.md](migration.md)). `precopy`: it never switches, "
        "but slows a busy guest down. `postcopy`: each VM continues on the target at once, and its "
        "memory follows. With `paper2011`, `auto` means `postcopy`."},
+      {"migration.tls", Flag{&m.tls},
+       "Encrypts the memory of migrating VMs. Switch it off only if migrations have [a network of "
+       "their own](security.md#migrations)."},
       {"migration.max_parallel", NumberOrAuto{&m.max_parallel, 1, 10'000},
        "How many migrations run at the same time in the pool. Further migrations wait in a "
        "queue. Resumes of broken migrations do not count. `auto`: half the number of hosts, "

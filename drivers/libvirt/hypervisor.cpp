@@ -268,14 +268,12 @@ std::optional<Owner> Hypervisor::begin(const MigrateCall& call, MigrateKind kind
         {Errc::busy, what + ": too many calls between these hosts hang; restart libvirt there"});
   const Owner id = ++last_owner_;
   const auto job = std::make_shared<OwnJob>();
-  const bool tls = settings_.migration_tls.contains(call.source) &&
-                   settings_.migration_tls.contains(call.target);
   const bool begun = migrate_pool_.submit(
-      [this, uri = link->uri, id, call, kind, tls, job] {
+      [this, uri = link->uri, id, call, kind, job] {
         scope_.post([this, id] {
           scope_.after(settings_.call_timeout, [this, id] { events_.cut_if_connecting(id); });
         });
-        return libvirt::migrate(uri, id, call, kind, tls, *job);
+        return libvirt::migrate(uri, id, call, kind, *job);
       },
       [this, id](const MigrateEnd& end) { migrated(id, end); });
   if (!begun) return fail({Errc::busy, what + ": the pool of migrations is full"});

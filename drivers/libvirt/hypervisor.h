@@ -62,11 +62,6 @@ class Hypervisor final : public actors::ports::Hypervisor {
              actors::ports::Definition definition,
              actors::ports::Done<reactor::Unit> done) override;
 
-  /// Migrations between two of these hosts are encrypted from now on.
-  void encrypt_between(std::set<actors::HostId> hosts) {
-    settings_.migration_tls = std::move(hosts);
-  }
-
   /// Why the last attempt to connect failed. Empty: none has failed, or the connection is up.
   std::string why_disconnected(const actors::HostId& host) const { return peers_.why_down(host); }
 

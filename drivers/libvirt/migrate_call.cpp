@@ -58,6 +58,7 @@ unsigned flags_of(const MigrateCall& call, MigrateKind kind, virDomainPtr domain
   unsigned flags = VIR_MIGRATE_LIVE | VIR_MIGRATE_PEER2PEER;
   if (kind == MigrateKind::resume) flags |= VIR_MIGRATE_POSTCOPY_RESUME | VIR_MIGRATE_POSTCOPY;
   if (may_be_postcopy(call.method.mode)) flags |= VIR_MIGRATE_POSTCOPY;
+  if (call.tls) flags |= VIR_MIGRATE_TLS;
   if (call.method.streams > 1) flags |= VIR_MIGRATE_PARALLEL;
   if (call.method.throttle_pct > 0) flags |= VIR_MIGRATE_AUTO_CONVERGE;
   if (virDomainIsPersistent(domain) == 1)
@@ -73,6 +74,7 @@ void fill(Params& params, const MigrateCall& call) {
     params.text(VIR_MIGRATE_PARAM_URI, actors::ports::migration_uri(call.migration_address));
   if (reactor::is_address(call.migration_address))
     params.text(VIR_MIGRATE_PARAM_LISTEN_ADDRESS, call.migration_address);
+  if (call.tls) params.text(VIR_MIGRATE_PARAM_TLS_DESTINATION, kMigrationPeer);
   const bool at_once = call.method.mode == MigrationMode::postcopy;
   params.number(VIR_MIGRATE_PARAM_BANDWIDTH, at_once ? kBeforeSwitchMibS : call.bandwidth_mib_s);
   if (may_be_postcopy(call.method.mode))
@@ -150,7 +152,7 @@ std::string_view verb_of(MigrateKind kind) {
 }
 
 MigrateEnd migrate(const std::string& source_uri, Owner owner, const MigrateCall& call,
-                   MigrateKind kind, bool tls, OwnJob& job) {
+                   MigrateKind kind, OwnJob& job) {
   const auto conn = connect(source_uri, owner);
   if (!conn.ok()) return {conn.error(), {}};
   // The text need not name the VM or the source, because the line in `nemuri tail` does.
@@ -165,8 +167,7 @@ MigrateEnd migrate(const std::string& source_uri, Owner owner, const MigrateCall
       return {left_alone(tried, *why), {}};
   Params params;
   fill(params, call);
-  if (tls) params.text(VIR_MIGRATE_PARAM_TLS_DESTINATION, kMigrationPeer);
-  const unsigned flags = flags_of(call, kind, domain.get()) | (tls ? unsigned{VIR_MIGRATE_TLS} : 0);
+  const unsigned flags = flags_of(call, kind, domain.get());
   job.may_run = true;
   const int code = virDomainMigrateToURI3(domain.get(), call.target_uri.c_str(), params.list(),
                                           params.count(), flags);

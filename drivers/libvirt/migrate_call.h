@@ -28,9 +28,9 @@ enum class MigrateKind {
 /// For messages: "migrating", "resuming the postcopy of".
 std::string_view verb_of(MigrateKind kind);
 
-/// `tls`: QEMU encrypts the memory. Errors: busy (somebody else works on the VM), refused,
+/// Errors: busy (somebody else works on the VM), refused,
 /// unreachable, outcome_unknown, vanished (the copy on the target has ended).
 MigrateEnd migrate(const std::string& source_uri, Owner owner,
-                   const actors::ports::MigrateCall& call, MigrateKind kind, bool tls, OwnJob& job);
+                   const actors::ports::MigrateCall& call, MigrateKind kind, OwnJob& job);
 
 }  // namespace drivers::libvirt

@@ -9,6 +9,7 @@
 #include "tools/agent/autostart.h"
 #include "tools/agent/host_facts.h"
 #include "tools/agent/incoming.h"
+#include "tools/agent/membership.h"
 
 namespace tools::agent {
 
@@ -134,6 +135,7 @@ actors::ports::HostFacts Agent::facts() const {
   facts.machine = machine_;
   facts.services = services_;
   facts.can_suspend = can_suspend(settings_);
+  facts.migration_tls = has_migration_certificates();
   return facts;
 }
 

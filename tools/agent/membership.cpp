@@ -16,6 +16,7 @@
 #include "drivers/redis/keys.h"
 #include "reactor/fd.h"
 #include "tools/agent/controllers.h"
+#include "tools/agent/files.h"
 
 namespace tools::agent {
 
@@ -222,6 +223,11 @@ Result<Unit> renew_certificate(const AgentSettings& settings) {
   }
   const auto revoked = fetch(settings, drivers::redis::Keys{settings.pool}.revoked());
   return revoked.ok() ? install("crl.pem", revoked.value()) : Unit{};  // the controller may be off
+}
+
+bool has_migration_certificates() {
+  return read_file(pki_file("installed")).value_or("").find("/qemu/server-cert.pem") !=
+         std::string::npos;
 }
 
 Result<Unit> leave_pool() {

@@ -14,6 +14,8 @@ reactor::Result<reactor::Unit> join_pool(const std::string& word);
 /// Fetches a new certificate if this one is older than two months, and the list of revoked ones.
 /// Errors: refused, unreachable.
 reactor::Result<reactor::Unit> renew_certificate(const AgentSettings& settings);
+/// True if a join has given QEMU its certificates.
+bool has_migration_certificates();
 /// Undoes a join. Errors: refused.
 reactor::Result<reactor::Unit> leave_pool();
 

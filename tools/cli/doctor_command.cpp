@@ -70,21 +70,34 @@ void add_advice_on_memory(const Loaded& config, std::vector<std::string>& out) {
         fmt::format("`memory.reclaim` takes nothing from:{}\n  why: {}", actors::clean(vms), why));
 }
 
+/// The names of the hosts whose agents report such facts, each after a space.
+std::string hosts_where(const PoolSeen& pool, const auto& applies) {
+  std::string out;
+  for (const doctor::HostSeen& host : pool.hosts)
+    if (host.info && host.info->facts && applies(*host.info)) out += " " + host.host.text;
+  return out;
+}
+
+void add_advice_on_security(const Loaded& config, PoolSeen& pool) {
+  const std::string plain =
+      hosts_where(pool, [](const auto& info) { return info.facts->migration_tls != true; });
+  if (!plain.empty() && config.settings.migration.tls && !config.settings.manager)
+    pool.advice.push_back(
+        "The memory of migrating VMs is not encrypted to and from:" + plain +
+        "\n  fix: remove other certificates of QEMU there (/etc/pki/qemu, qemu.conf), and type "
+        "`nemuri host add`; or set migration.tls: false");
+}
+
 std::vector<std::string> advice_on_setup(const Loaded& config) {
   const auto read = drivers::config::read_members(config.drivers.state_dir);
   const auto members = read.ok() ? read.value() : drivers::config::Members{};  // load() has checked
-  std::string plain, with_bmc;
+  std::string with_bmc;
   for (const actors::HostConfig& host : config.settings.hosts) {
     const auto member = members.find(host.name.text);
-    if (!config.drivers.libvirt.migration_tls.contains(host.name)) plain += " " + host.name.text;
     if (member != members.end() && !member->second.bmc.empty() && !host.reads_power)
       with_bmc += " " + host.name.text;
   }
   std::vector<std::string> out;
-  if (!plain.empty())
-    out.push_back("The memory of migrating VMs is not encrypted to and from:" + plain +
-                  "\n  fix: before libvirt 11.6, QEMU's TLS can crash. Upgrade libvirt, and repeat "
-                  "`nemuri host add`; or keep strangers out of this network");
   if (!with_bmc.empty())
     out.push_back("nemuri does not use the BMCs of:" + with_bmc +
                   "\n  fix: nemuri init --bmc-user USER --bmc-password-file FILE");
@@ -129,6 +142,7 @@ PoolSeen look(const Loaded& config, const doctor::Subjects& subjects, reactor::D
   });
   loop.run();
   out.advice = advice_on_setup(config);
+  add_advice_on_security(config, out);
   add_advice_on_failover(config, out.advice);
   add_advice_on_memory(config, out.advice);
   if (config.settings.manager) add_advice_on_cloud(config, out);

@@ -51,7 +51,6 @@ class RealHosts final : public PoolHosts {
   actors::ports::Cloud* cloud() override { return cloud_.get(); }
   void configure(const Loaded& config) override {
     meters_.configure(config.drivers);
-    hypervisor_.encrypt_between(config.drivers.libvirt.migration_tls);
     wake_.configure(make_power_drivers(config), config.drivers.wake.operations);
   }
 
