@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "actors/ports/probe.h"
+
 namespace actors {
 
 namespace {
@@ -11,7 +13,8 @@ constexpr reactor::Duration kRepairTime{1'800'000};
 
 auto concerning(const VmId& vm, const std::vector<std::string>& backends) {
   return [&](const Rejection& one) {
-    return one.vm == vm || (!one.backend.empty() && std::ranges::count(backends, one.backend) > 0);
+    return one.vm == vm || one.backend == ports::kAccessList ||
+           (!one.backend.empty() && std::ranges::count(backends, one.backend) > 0);
   };
 }
 

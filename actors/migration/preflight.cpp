@@ -374,6 +374,11 @@ void clock(const Move& move, Report& report) {
 }
 
 void agent(const Move& move, Report& report) {
+  if (const auto* there = move.target.probe; there && there->outdated)
+    report.add({Check::agent, no,
+                fmt::format("the firewall and certificates of {} are out of date: {}",
+                            move.target.host.text, in_quotes(*there->outdated)),
+                "see there: journalctl -u nemuri-renew", ports::kAccessList});
   for (const HostSide* side : {&move.source, &move.target})
     if (!side->probe)
       report.add(warning, Check::agent, "start the controller, and `nemuri-agent` there",

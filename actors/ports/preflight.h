@@ -220,6 +220,10 @@ struct HostFacts {
   std::optional<std::int64_t> link_mbit{};
   /// True: QEMU has a certificate of the pool, so it can encrypt migrations.
   std::optional<bool> migration_tls{};
+  /// The IP addresses from which it may connect to other hosts.
+  std::optional<std::vector<std::string>> addresses{};
+  /// The revision of the pool's access list that it has installed. None: it has not joined.
+  std::optional<std::string> access_list{};
   static void fields(auto& archive, auto& self) {
     archive("v", self.version)("userfaultfd", self.userfaultfd)("qemu_user", self.qemu_user);
     archive("first_port", self.first_port)("last_port", self.last_port);
@@ -227,7 +231,8 @@ struct HostFacts {
     archive("machine", self.machine)("can_suspend", self.can_suspend);
     archive("manager_postcopy", self.manager_postcopy)("services", self.services);
     archive("objects", self.objects)("link_mbit", self.link_mbit);
-    archive("migration_tls", self.migration_tls);
+    archive("migration_tls", self.migration_tls)("addresses", self.addresses);
+    archive("access_list", self.access_list);
   }
   friend bool operator==(const HostFacts&, const HostFacts&) = default;
 };

@@ -167,14 +167,19 @@ struct Probe {
   }
 };
 
+/// The backend that all VMs need. See ProbeResult::outdated.
+inline constexpr const char* kAccessList = "access list";
+
 struct ProbeResult {
   std::string id{};
   std::vector<ResourceStatus> resources{};
   std::optional<std::string> unmovable{};  ///< for a VM: as in InventoryVm
   std::vector<VmUse> uses{};               ///< for a VM
+  /// Why the host cannot install the pool's current access list. None: it has this list.
+  std::optional<std::string> outdated{};
   static void fields(auto& archive, auto& self) {
     archive("id", self.id)("resources", self.resources)("unmovable", self.unmovable);
-    archive("uses", self.uses);
+    archive("uses", self.uses)("outdated", self.outdated);
   }
 };
 
