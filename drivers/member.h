@@ -5,6 +5,7 @@
 // 3. The controller checks the host's signature, and saves the Member in its state folder. It
 //    writes the welcome so that only this host's key can read it.
 // 4. The host sets itself up, and deletes the invitation. Until then it can repeat all of this.
+// 5. From then on, its agent follows the pool's AccessList.
 #pragma once
 
 #include <optional>
@@ -15,7 +16,7 @@
 
 namespace drivers {
 
-/// The name in the certificate that all QEMUs of a pool share. It has an authority of its own, so
+/// The name in the certificate of each QEMU. These certificates have an authority of their own, so
 /// that a guest that breaks into its QEMU gets no access to libvirt.
 inline constexpr const char* kMigrationPeer = "migration.nemuri.invalid";
 
@@ -25,15 +26,14 @@ struct Member {
   std::string mac, broadcast;  ///< of the network card that can wake it
   std::string bmc;             ///< the address of its BMC
   std::string public_key;      ///< PEM
+  std::string qemu_key;        ///< PEM; the public key of its QEMUs
   bool has_s3 = false;
-  bool migration_tls = false;  ///< its QEMU can encrypt migrations without the known crash
 
   friend bool operator==(const Member&, const Member&) = default;
   static void fields(auto& archive, auto& self) {
     archive("address", self.address)("migration_address", self.migration_address);
     archive("mac", self.mac)("broadcast", self.broadcast)("bmc", self.bmc);
-    archive("public_key", self.public_key)("has_s3", self.has_s3);
-    archive("migration_tls", self.migration_tls);
+    archive("public_key", self.public_key)("qemu_key", self.qemu_key)("has_s3", self.has_s3);
   }
 };
 
@@ -48,30 +48,44 @@ struct Application {
   }
 };
 
-struct Welcome {
-  struct File {
-    std::string name, text;
-    static void fields(auto& archive, auto& self) { archive("name", self.name)("text", self.text); }
-  };
+/// A file for /etc/nemuri/pki on a host.
+struct PkiFile {
+  std::string name, text;
+  static void fields(auto& archive, auto& self) { archive("name", self.name)("text", self.text); }
+};
+using PkiFiles = std::vector<PkiFile>;
 
-  std::string secret;  ///< the password of the host's agent
-  /// For /etc/nemuri/pki. Empty: the pool has no authority of its own.
-  std::vector<File> files;
+/// Who may reach the libvirt and the QEMUs of a host. It is the same for all hosts, and no secret.
+struct AccessList {
+  /// Changes whenever the list does.
+  std::string revision;
+  /// The authorities and their lists of revoked keys, and three lists with an entry on each line:
+  /// `controllers` and `hosts` have addresses, and `names` has the hosts' names.
+  PkiFiles files;
+  static void fields(auto& archive, auto& self) {
+    archive("revision", self.revision)("files", self.files);
+  }
+};
+
+struct Welcome {
+  std::string secret;     ///< the password of the host's agent
+  PkiFiles certificates;  ///< of this host
+  AccessList access;
   std::string sleep;  ///< how the host will sleep, for people
   static void fields(auto& archive, auto& self) {
-    archive("secret", self.secret)("files", self.files)("sleep", self.sleep);
+    archive("secret", self.secret)("certificates", self.certificates)("access", self.access);
+    archive("sleep", self.sleep);
   }
 };
 
 struct Invitation {
   std::string host;
   std::string address{};                   ///< empty: the host finds it out
-  bool tls = false;                        ///< the pool has an authority of its own
   std::string public_key{};                ///< of the machine that has applied first
   std::optional<std::string> welcome{};    ///< a Welcome as JSON, sealed for that key
   std::optional<std::string> objection{};  ///< why the controller has not admitted it
   static void fields(auto& archive, auto& self) {
-    archive("host", self.host)("address", self.address)("tls", self.tls);
+    archive("host", self.host)("address", self.address);
     archive("public_key", self.public_key)("welcome", self.welcome)("objection", self.objection);
   }
 };

@@ -184,6 +184,9 @@ struct DriverSettings {
   WakeSettings wake;
   EnergySettings energy;
   std::string web_listen = "127.0.0.1:7380";  ///< address of the live page; empty: no page
+  /// Addresses and networks beside the pool's own that may reach the hosts' ports.
+  std::vector<std::string> firewall_allow;
+  std::set<actors::HostId> revoked;  ///< hosts that are locked out, but not yet removed
 };
 
 }  // namespace drivers

@@ -126,6 +126,9 @@ std::variant<Loaded, Faults> load(const std::string& path, const std::string& le
     if (!found.ok()) denied = Fault{0, 0, "", found.error().detail};
     Members members = found.ok() ? found.value() : Members{};
     members.erase(left_out);
+    const auto revoked = revoked_keys(into.drivers.state_dir);
+    for (const auto& [name, member] : members)
+      if (std::ranges::count(revoked, member.public_key) > 0) into.drivers.revoked.insert({name});
     return members;
   });
   if (denied) return Faults{*denied};

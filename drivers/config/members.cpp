@@ -36,6 +36,13 @@ reactor::Result<Members> read_members(const std::string& state_dir) {
   return out;
 }
 
+std::vector<std::string> revoked_keys(const std::string& state_dir) {
+  std::vector<std::string> out;
+  const auto text = reactor::read_file(state_dir + kRevoked);
+  if (!text.ok() || !actors::from_json_text(text.value(), out)) out.clear();
+  return out;
+}
+
 std::optional<std::string> fault_of(const Member& member) {
   for (const std::string& address : {member.address, member.migration_address})
     if (TextFault fault = bad_bmc_address(address)) return fault;

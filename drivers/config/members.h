@@ -14,6 +14,7 @@ namespace drivers::config {
 /// of the authority, and the files that libvirt's `pkipath` expects.
 inline constexpr const char* kMembers = "/hosts";
 inline constexpr const char* kPki = "/pki";
+inline constexpr const char* kRevoked = "/pki/revoked.json";
 
 /// By name.
 using Members = std::map<std::string, Member>;
@@ -21,6 +22,8 @@ using Members = std::map<std::string, Member>;
 std::string member_file(const std::string& state_dir, const std::string& name);
 /// Leaves out files that have a fault. Errors: refused (this user may not read them).
 reactor::Result<Members> read_members(const std::string& state_dir);
+/// The public keys of the hosts that were removed or replaced, as PEM.
+std::vector<std::string> revoked_keys(const std::string& state_dir);
 /// None: all values are well-formed. Otherwise what is wrong.
 std::optional<std::string> fault_of(const Member& member);
 

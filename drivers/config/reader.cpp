@@ -163,6 +163,8 @@ void Reader::read(const Names& slot, const std::string& key, const YAML::Node& n
   std::set<std::string_view> seen;
   for (std::size_t i = 0; i < names.size(); ++i) {
     if (names[i].empty()) fault(node[i].Mark(), key, "has an empty name in it");
+    if (const auto why = slot.fault ? slot.fault(names[i]) : std::nullopt)
+      fault(node[i].Mark(), key, *why);
     if (!seen.insert(names[i]).second)
       fault(node[i].Mark(), key, "names '" + names[i] + "' twice; keep one");
   }

@@ -61,6 +61,7 @@ struct Text {
 /// A list of unique, non-empty texts.
 struct Names {
   std::vector<std::string>* value;
+  std::optional<std::string> (*fault)(const std::string&) = nullptr;  ///< of one text
 };
 
 /// An argument list that is run without a shell.

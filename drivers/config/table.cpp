@@ -326,6 +326,9 @@ Table sockets(SocketSettings& t, DriverSettings& d) {
        kRestart},
       {"socket.history_bytes", bytes(t.history_bytes, 0, 16 * kGibi),
        "Memory for the lines of `nemuri tail --since`.", kRestart},
+      {"firewall.allow", Names{&d.firewall_allow, bad_network},
+       "Addresses and networks that may reach libvirt and QEMU on the hosts, beside those of the "
+       "pool. `[0.0.0.0/0, \"::/0\"]` admits everybody."},
       {"web.listen", Text{&d.web_listen, bad_listen_address},
        "Address of the live page. Everybody who reaches it can read the status and the tail, but "
        "change nothing. Empty: no page.",

@@ -7,6 +7,7 @@
 
 #include "actors/base/text.h"
 #include "drivers/settings.h"
+#include "reactor/resolver.h"
 
 namespace drivers::config {
 
@@ -98,6 +99,17 @@ TextFault bad_listen_addresses(const std::string& text) {
 TextFault bad_listen_address(const std::string& text) {
   if (text.empty() || (is_address(text) && text.find_first_of("/*") == text.npos)) return {};
   return "'" + text + "' is not an address to listen on; expected HOST:PORT, such as 10.0.0.1:7379";
+}
+
+TextFault bad_network(const std::string& text) {
+  const std::size_t slash = text.find('/');
+  const std::string address = text.substr(0, slash);
+  const std::int64_t bits = reactor::is_ipv4(address) ? 32 : 128;
+  if (reactor::is_address(address) &&
+      (slash == text.npos || actors::to_number(text.substr(slash + 1), 0, bits)))
+    return std::nullopt;
+  return actors::in_quotes(text) +
+         " is not an IP address; expected one such as 10.0.0.7 or 10.0.0.0/24";
 }
 
 TextFault bad_price(const std::string& text) {

@@ -23,6 +23,7 @@ TextFault bad_socket_path(const std::string& text);       ///< like bad_path(); 
 TextFault bad_redis_url(const std::string& text);         ///< accepts an empty text
 TextFault bad_listen_address(const std::string& text);    ///< accepts HOST:PORT, or empty
 TextFault bad_listen_addresses(const std::string& text);  ///< the same, or several with commas
+TextFault bad_network(const std::string& text);           ///< accepts ADDRESS or ADDRESS/BITS
 TextFault bad_price(const std::string& text);             ///< accepts "0.30 EUR" etc., or empty
 TextFault bad_libvirt_uri(const std::string& text);       ///< accepts an empty text
 TextFault bad_uri_pattern(const std::string& text);       ///< accepts a libvirt URI with ADDRESS

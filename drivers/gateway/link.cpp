@@ -17,10 +17,11 @@ std::size_t memory_of(const Message& message) {
 
 reactor::Result<pki::TlsContext> certificates_in(const std::string& folder) {
   if (folder.empty())
-    return net::with_client_certificate("/etc/pki/CA/cacert.pem", "/etc/pki/libvirt/clientcert.pem",
+    return net::with_client_certificate("/etc/pki/CA/cacert.pem", "/etc/pki/CA/cacrl.pem",
+                                        "/etc/pki/libvirt/clientcert.pem",
                                         "/etc/pki/libvirt/private/clientkey.pem");
-  return net::with_client_certificate(folder + "/cacert.pem", folder + "/clientcert.pem",
-                                      folder + "/clientkey.pem");
+  return net::with_client_certificate(folder + "/cacert.pem", folder + "/cacrl.pem",
+                                      folder + "/clientcert.pem", folder + "/clientkey.pem");
 }
 
 }  // namespace

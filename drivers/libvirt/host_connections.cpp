@@ -57,6 +57,10 @@ void HostConnections::close(const HostId& host) {
   retire(link.attempt);
 }
 
+void HostConnections::reconnect(const HostId& host, const std::string& why) {
+  if (find(host)) lose(host, peers_.at(host), why);
+}
+
 std::optional<OpenConnection> HostConnections::find(const HostId& host) const {
   const auto found = peers_.find(host);
   if (found == peers_.end() || found->second.state != State::up) return std::nullopt;

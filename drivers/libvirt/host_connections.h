@@ -54,6 +54,8 @@ class HostConnections {
 
   void open(const actors::HostId& host, const std::string& uri);
   void close(const actors::HostId& host);
+  /// Ends a connection that is up. The next one checks the host's certificate again.
+  void reconnect(const actors::HostId& host, const std::string& why);
   std::optional<OpenConnection> find(const actors::HostId& host) const;
   /// Why the last attempt to connect failed. Empty: none has failed, or the connection is up.
   std::string why_down(const actors::HostId& host) const;

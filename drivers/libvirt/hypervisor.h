@@ -62,6 +62,10 @@ class Hypervisor final : public actors::ports::Hypervisor {
              actors::ports::Definition definition,
              actors::ports::Done<reactor::Unit> done) override;
 
+  /// See HostConnections::reconnect().
+  void reconnect(const actors::HostId& host, const std::string& why) {
+    peers_.reconnect(host, why);
+  }
   /// Why the last attempt to connect failed. Empty: none has failed, or the connection is up.
   std::string why_disconnected(const actors::HostId& host) const { return peers_.why_down(host); }
 

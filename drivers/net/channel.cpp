@@ -235,9 +235,12 @@ pki::TlsContext trusting_only(const std::string& digest) {
 }
 
 Result<pki::TlsContext> with_client_certificate(const std::string& authority,
+                                                const std::string& revoked,
                                                 const std::string& certificate,
                                                 const std::string& key) {
   pki::TlsContext out{new_client_context(), SSL_CTX_free};
+  if (SSL_CTX_load_verify_file(out.get(), revoked.c_str()) == 1)
+    X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(out.get()), X509_V_FLAG_CRL_CHECK);
   if (SSL_CTX_load_verify_file(out.get(), authority.c_str()) == 1 &&
       SSL_CTX_use_certificate_chain_file(out.get(), certificate.c_str()) == 1 &&
       SSL_CTX_use_PrivateKey_file(out.get(), key.c_str(), SSL_FILETYPE_PEM) == 1)

@@ -38,8 +38,10 @@ struct Destination {
 /// this digest.
 pki::TlsContext trusting_the_system();
 pki::TlsContext trusting_only(const std::string& digest);
-/// For a client with a certificate of its own. All three are PEM files. Errors: refused.
+/// For a client with a certificate of its own. All are PEM files; the list of `revoked` servers may
+/// be missing. Errors: refused.
 reactor::Result<pki::TlsContext> with_client_certificate(const std::string& authority,
+                                                         const std::string& revoked,
                                                          const std::string& certificate,
                                                          const std::string& key);
 

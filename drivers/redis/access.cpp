@@ -43,7 +43,7 @@ Result<Credentials> read_credentials(const std::string& state_dir, const std::ve
   for (const HostId& host : hosts) {
     const auto secret = missing == Missing::create
                             ? own_secret(state_dir, agent_user(host), certificate.value())
-                            : os::read_password(state_dir + kSecrets + "/" + agent_user(host));
+                            : os::read_password(password_file(state_dir, host));
     if (secret.ok()) out.digests.emplace(host, pki::digest_of(secret.value()));
     if (!secret.ok() && missing == Missing::create) return secret.error();
   }
@@ -59,7 +59,8 @@ Rights Rights::of_host(const Keys& keys, const HostId& host) {
                  {"XREAD", keys.commands(host)},
                  {"XREVRANGE", keys.commands(host)},
                  {"GET", keys.certificate(host)},
-                 {"GET", keys.revoked()},
+                 {"GET", keys.access_list()},
+                 {"GET", keys.access_revision()},
                  {"GET", keys.proxies()},
                  {"TIME", ""},
                  {"PING", ""}}};

@@ -20,6 +20,10 @@ namespace drivers::redis {
 inline constexpr const char* kSecrets = "/secrets";
 inline constexpr const char* kCertificate = "/secrets/redis.pem";
 
+inline std::string password_file(const std::string& state_dir, const actors::HostId& host) {
+  return state_dir + kSecrets + "/" + agent_user(host);
+}
+
 /// Returns the secret in the file `name` of that folder. Creates a new one if there is none, or if
 /// the old one does not end with `certificate`. Errors: refused (such as: others can read it).
 reactor::Result<std::string> own_secret(const std::string& state_dir, const std::string& name,

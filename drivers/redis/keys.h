@@ -45,7 +45,8 @@ class Keys {
   std::string histories() const { return prefix_ + "histories"; }
   std::string moves() const { return prefix_ + "moves"; }
   std::string join(const std::string& word) const { return prefix_ + "join:" + word; }
-  std::string revoked() const { return prefix_ + "revoked"; }
+  std::string access_list() const { return prefix_ + "access"; }
+  std::string access_revision() const { return access_list() + ":revision"; }
   std::string application() const { return prefix_ + "application"; }
   std::string certificate(const actors::HostId& host) const {
     return prefix_ + "certificate:" + host.text;

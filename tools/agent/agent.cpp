@@ -77,6 +77,7 @@ Agent::Agent(reactor::Loop& loop, AgentSettings settings, const drivers::redis::
 
 void Agent::connected() {
   controllers_.learn(redis_);
+  access_.confirm();
   open_outbox();
 }
 
@@ -136,6 +137,7 @@ actors::ports::HostFacts Agent::facts() const {
   facts.services = services_;
   facts.can_suspend = can_suspend(settings_);
   facts.migration_tls = has_migration_certificates();
+  facts.access_list = installed_access_list();
   return facts;
 }
 
@@ -203,7 +205,8 @@ void Agent::follow(const ReceivedCommand& heard) {
     case CommandKind::ack:
       return power(actors::agent::AckHeard{heard.command.of.value_or(actors::CommandId{})});
     case CommandKind::end_incoming: return end_incoming(heard);
-    case CommandKind::probe: return probe(heard);
+    case CommandKind::probe:
+      return access_.confirm([this, heard](const Failure& outdated) { probe(heard, outdated); });
     case CommandKind::end_autostart:
       end_autostart(settings_.state_dir, *heard.command.vm);
       return look_at_inventory();
@@ -232,8 +235,9 @@ void Agent::end_incoming(const ReceivedCommand& heard) {
   });
 }
 
-void Agent::probe(const ReceivedCommand& heard) {
-  libvirt_.probe(*heard.command.probe, [this, heard](const auto& result) {
+// A probe comes before each migration. So the target admits a source that has just joined.
+void Agent::probe(const ReceivedCommand& heard, const Failure& outdated) {
+  libvirt_.probe(*heard.command.probe, [this, heard, outdated](const auto& result) {
     if (!result.ok()) return refuse(heard, RefusalKind::not_now, result.error().detail);
     VmUses uses = result.value().uses;  // the info must have them, so that it can report their end
     std::ranges::copy_if(info_.uses, std::back_inserter(uses), [&](const auto& use) {
@@ -242,6 +246,7 @@ void Agent::probe(const ReceivedCommand& heard) {
     if (watch_.known() && set_uses(std::move(uses))) renew_info();
     Reply answer{.host = {}, .command = heard.id, .detail = {}, .probe = result.value()};
     answer.probe->id = heard.command.probe->id;
+    answer.probe->outdated = outdated;
     reply(std::move(answer));
   });
 }
@@ -340,6 +345,7 @@ void Agent::look_until_asleep() {
 }
 
 void Agent::act(const actors::agent::ComeUp& action) {
+  access_.forget();
   if (action.slept) begin_after_sleep();
   info_.state = AgentState::up;
   info_.up_since = boottime();

@@ -11,6 +11,7 @@
 
 #include "actors/agent/suspend_machine.h"
 #include "drivers/redis/keys.h"
+#include "tools/agent/access_watch.h"
 #include "tools/agent/agent_settings.h"
 #include "tools/agent/balloons.h"
 #include "tools/agent/command_receiver.h"
@@ -53,7 +54,7 @@ class Agent {
   void heard(const ReceivedCommand& heard);
   void follow(const ReceivedCommand& heard);
   void end_incoming(const ReceivedCommand& heard);
-  void probe(const ReceivedCommand& heard);
+  void probe(const ReceivedCommand& heard, const Failure& outdated);
   void power(const actors::agent::PowerEvent& event);
   void act(const actors::agent::CheckSleep& action);
   void look_for_residents(int look);
@@ -95,8 +96,9 @@ class Agent {
   Sampling sampling_;
   Controllers controllers_{loop_, settings_};
   drivers::redis::Connection
-      redis_;  ///< this and commands_ come last, because their events use the others
+      redis_;  ///< this and the next come last, because their events use the others
   CommandReceiver commands_;
+  AccessWatch access_{loop_, redis_, keys_, [this] { look_at_inventory(); }};
 };
 
 /// Runs the agent until SIGTERM or SIGINT, then exits with 0. Returns 1 if it could not start.

@@ -2,7 +2,6 @@
 
 #include <arpa/inet.h>
 #include <fcntl.h>
-#include <ifaddrs.h>
 #include <netinet/in.h>
 #include <pwd.h>
 #include <sys/stat.h>
@@ -15,7 +14,6 @@
 #include <cerrno>
 #include <chrono>
 #include <cstdio>
-#include <cstring>
 #include <filesystem>
 #include <memory>
 #include <optional>
@@ -24,8 +22,10 @@
 #include <string_view>
 
 #include "actors/base/text.h"
+#include "drivers/os/addresses.h"
 #include "drivers/xml/edits.h"
 #include "drivers/xml/node_text.h"
+#include "reactor/resolver.h"
 #include "tools/agent/files.h"
 
 namespace tools::agent {
@@ -115,25 +115,16 @@ ClockState clock_state() {
   return free ? ClockState::free_running : ClockState::synchronized;
 }
 
-const void* bytes_of(const sockaddr* address) {
-  if (address->sa_family == AF_INET)
-    return &reinterpret_cast<const sockaddr_in*>(address)->sin_addr;
-  return &reinterpret_cast<const sockaddr_in6*>(address)->sin6_addr;
-}
-
 /// Empty: no interface has the address. None: it is no IP address.
 std::optional<std::string> interface_of(const std::string& address) {
-  in6_addr bytes{};
-  const int family = address.find(':') == address.npos ? AF_INET : AF_INET6;
-  const std::size_t size = family == AF_INET ? sizeof(in_addr) : sizeof(in6_addr);
-  ifaddrs* list = nullptr;
-  if (inet_pton(family, address.c_str(), &bytes) != 1 || getifaddrs(&list) != 0)
-    return std::nullopt;
-  const std::unique_ptr<ifaddrs, void (*)(ifaddrs*)> owned{list, freeifaddrs};
-  for (const ifaddrs* one = list; one != nullptr; one = one->ifa_next)
-    if (one->ifa_addr != nullptr && one->ifa_addr->sa_family == family &&
-        std::memcmp(bytes_of(one->ifa_addr), &bytes, size) == 0)
-      return one->ifa_name;
+  if (!reactor::is_address(address)) return std::nullopt;
+  const auto bytes_of = [](const std::string& text) {
+    std::array<unsigned char, sizeof(in6_addr)> bytes{};
+    inet_pton(reactor::is_ipv4(text) ? AF_INET : AF_INET6, text.c_str(), bytes.data());
+    return bytes;
+  };
+  for (const auto& own : drivers::os::own_addresses())
+    if (bytes_of(own.address) == bytes_of(address)) return own.interface;
   return "";
 }
 
@@ -234,6 +225,7 @@ HostFacts read_host_facts(const AgentSettings& settings) {
   if (const auto interface = interface_of(
           settings.migration_address.empty() ? settings.address : settings.migration_address))
     facts.link_mbit = link_mbit(settings.sys, *interface);
+  facts.addresses = drivers::os::source_addresses();
   facts.clock = clock_state();
   facts.duties = other_duties(settings);
   if (const auto conf = read_file(settings.qemu_conf)) read_qemu_conf(*conf, facts);

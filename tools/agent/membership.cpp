@@ -1,5 +1,9 @@
 #include "tools/agent/membership.h"
 
+#include <fcntl.h>
+#include <sys/file.h>
+
+#include <climits>
 #include <cstdio>
 #include <cstdlib>
 #include <map>
@@ -9,6 +13,7 @@
 #include "actors/base/json.h"
 #include "drivers/member.h"
 #include "drivers/os/child.h"
+#include "drivers/os/log.h"
 #include "drivers/os/private_files.h"
 #include "drivers/pki/certificate.h"
 #include "drivers/pki/pki.h"
@@ -56,25 +61,50 @@ Result<Unit> change_host(std::vector<std::string> argv, std::string input = {}) 
   return Unit{};
 }
 
-// The key stays the same when the host joins again, or gets a new certificate.
-Result<std::string> own_key() {
-  auto old = reactor::read_file(pki_file("key.pem"));
+// The keys stay the same when the host joins again, or gets new certificates.
+Result<std::string> own_key(const char* file, std::string (*make)()) {
+  auto old = reactor::read_file(pki_file(file));
   if (old.ok() && drivers::pki::is_private_key(old.value())) return old;
-  const std::string key = drivers::pki::new_key();
-  auto done = drivers::os::make_private_folder(path_of("/etc/nemuri/pki"));
-  if (done.ok()) done = drivers::os::write_private_file(pki_file("key.pem"), key);
+  const std::string key = make();
+  auto done = drivers::os::make_private_folder(pki_file(""));
+  if (done.ok()) done = drivers::os::write_private_file(pki_file(file), key);
   if (!done.ok()) return done.error();
   return key;
 }
 
+/// A join and a renewal write the same files. This waits until the other one has ended.
+reactor::Fd lock_files() {
+  reactor::Fd folder{open(pki_file("").c_str(), O_RDONLY | O_CLOEXEC)};
+  flock(folder.get(), LOCK_EX);
+  return folder;
+}
+
+// The revision comes last, so that the agent reports it only when all is in effect.
+Result<Unit> install(const drivers::PkiFiles& certificates, const drivers::AccessList& access) {
+  for (const drivers::PkiFiles* files : {&certificates, &access.files})
+    for (const auto& [name, text] : *files)
+      if (name.find('/') == name.npos && read_file(pki_file(name)) != text)
+        if (auto done = drivers::os::write_private_file(pki_file(name), text); !done.ok())
+          return done;
+  if (auto done = change_host({"access"}); !done.ok()) return done;
+  return drivers::os::write_private_file(pki_file("revision"), access.revision);
+}
+
 /// `facts`: lines of KEY=VALUE.
-drivers::Member member_of(const std::string& facts, std::string public_key) {
+drivers::Member member_of(const std::string& facts, const std::string& key,
+                          const std::string& qemu_key) {
   std::map<std::string, std::string> of;
   std::istringstream lines{facts};
-  for (std::string key, value; std::getline(lines, key, '=') && std::getline(lines, value);)
-    of[key] = value;
-  return {of["address"], of["migration_address"], of["mac"],         of["broadcast"],
-          of["bmc"],     std::move(public_key),   of["s3"] == "yes", of["migration_tls"] == "yes"};
+  for (std::string name, value; std::getline(lines, name, '=') && std::getline(lines, value);)
+    of[name] = value;
+  return {of["address"],
+          of["migration_address"],
+          of["mac"],
+          of["broadcast"],
+          of["bmc"],
+          drivers::pki::public_key_in(key).value(),
+          drivers::pki::public_key_in(qemu_key).value(),
+          of["s3"] == "yes"};
 }
 
 struct Join {
@@ -125,11 +155,8 @@ struct Join {
   Result<Unit> set_up(const drivers::Invitation& invited, const drivers::Member& member,
                       const drivers::Welcome& welcome) const {
     const std::string& host = invited.host;
-    Result<Unit> done = Unit{};
-    for (const auto& [name, text] : welcome.files)
-      if (done.ok() && name.find('/') == name.npos)
-        done = drivers::os::write_private_file(pki_file(name), text);
-    if (done.ok() && !welcome.files.empty()) done = change_host({"tls"});
+    const reactor::Fd lock = lock_files();
+    auto done = install(welcome.certificates, welcome.access);
     if (done.ok())
       done = change_host({"agent", host, pool, url, member.address, member.migration_address},
                          welcome.secret + "\n");
@@ -158,33 +185,33 @@ std::optional<Join> parse_word(const std::string& word) {
   return out;
 }
 
-Result<std::string> fetch(const AgentSettings& settings, const std::string& key) {
+template <class T>
+Result<T> fetch(const drivers::redis::Endpoint& controller, const std::string& key) {
+  const auto value = drivers::redis::ask_once(controller, {"GET", key});
+  if (!value.ok()) return value.error();
+  if (T out; actors::from_json_text(value.value().text, out)) return out;
+  return Error{Errc::unreachable, "the controller has no " + key + " yet"};
+}
+
+/// Of the certificate that expires first. None: the host has no certificate of the pool.
+std::optional<int> days_left() {
+  std::optional<int> out;
+  for (const char* file : {"cert.pem", "qemu-server.pem"})
+    if (const auto text = read_file(pki_file(file)))
+      out = std::min(drivers::pki::days_left(*text).value_or(-1), out.value_or(INT_MAX));
+  return out;
+}
+
+Result<Unit> renew(const AgentSettings& settings) {
+  constexpr int kRenewsAtDays = 300;
+  const drivers::redis::Keys keys{settings.pool};
   const auto controller = known_controllers(settings);
   if (!controller.ok()) return controller.error();
-  const auto value = drivers::redis::ask_once(controller.value(), {"GET", key});
-  return value.ok() ? Result<std::string>{value.value().text} : value.error();
-}
-
-// After a failure the old file is back, so that the next run tries again.
-Result<Unit> install(const std::string& name, const std::string& text) {
-  const auto old = reactor::read_file(pki_file(name));
-  if (text.empty() || (old.ok() && old.value() == text)) return Unit{};
-  auto done = drivers::os::write_private_file(pki_file(name), text);
-  if (done.ok()) done = change_host({"tls"});
-  if (!done.ok())
-    static_cast<void>(drivers::os::write_private_file(pki_file(name), old.ok() ? old.value() : ""));
-  return done;
-}
-
-Result<Unit> renew(const AgentSettings& settings, const std::string& old) {
-  const auto fresh =
-      fetch(settings, drivers::redis::Keys{settings.pool}.certificate(settings.host));
-  if (!fresh.ok()) return fresh.error();
-  if (drivers::pki::public_key_in(fresh.value()) == drivers::pki::public_key_in(old))
-    return install("cert.pem", fresh.value());
-  return Error{Errc::refused,
-               "the controller has no certificate for this machine; type there: nemuri host add " +
-                   settings.host.text};
+  const auto access = fetch<drivers::AccessList>(controller.value(), keys.access_list());
+  if (!access.ok()) return access.error();
+  if (days_left().value_or(INT_MAX) >= kRenewsAtDays) return install({}, access.value());
+  const auto fresh = fetch<drivers::PkiFiles>(controller.value(), keys.certificate(settings.host));
+  return fresh.ok() ? install(fresh.value(), access.value()) : fresh.error();
 }
 
 }  // namespace
@@ -195,34 +222,40 @@ Result<Unit> join_pool(const std::string& word) {
   const auto invitation = join->invitation();
   if (!invitation.ok()) return invitation.error();
   const drivers::Invitation& invited = invitation.value();
-  const auto facts = setup_host({"facts", invited.host, join->controller.servers.front().host,
-                                 invited.address, invited.tls ? "tls" : ""});
+  const auto facts =
+      setup_host({"facts", invited.host, join->controller.servers.front().host, invited.address});
   if (!facts.ok()) return facts.error();
-  const auto key = own_key();
-  if (!key.ok()) return key.error();
-  const drivers::Member member =
-      member_of(facts.value(), drivers::pki::public_key_in(key.value()).value());
+  const auto key = own_key("key.pem", drivers::pki::new_key);
+  const auto qemu_key = key.ok() ? own_key("qemu-key.pem", drivers::pki::new_rsa_key) : key;
+  if (!qemu_key.ok()) return qemu_key.error();
+  const drivers::Member member = member_of(facts.value(), key.value(), qemu_key.value());
   const auto welcome = join->apply(member, key.value());
   if (!welcome.ok()) return welcome.error();
   return join->set_up(invited, member, welcome.value());
 }
 
 // libvirtd does not start with an expired certificate. So TLS is then switched off.
-Result<Unit> renew_certificate(const AgentSettings& settings) {
-  constexpr int kRenewsAtDays = 300;
-  const auto old = reactor::read_file(pki_file("cert.pem"));
-  if (!old.ok()) return Unit{};
-  const int days = drivers::pki::days_left(old.value()).value_or(-1);
-  if (const auto done = days < kRenewsAtDays ? renew(settings, old.value()) : Result<Unit>{Unit{}};
-      !done.ok()) {
-    if (days < 0) static_cast<void>(change_host({"no-tls"}));
-    const std::string state =
-        days < 0 ? "has expired" : "expires in " + std::to_string(days) + " days";
-    return Error{Errc::refused, "libvirt's certificate " + state +
-                                    ", and cannot be renewed: " + done.error().detail};
-  }
-  const auto revoked = fetch(settings, drivers::redis::Keys{settings.pool}.revoked());
-  return revoked.ok() ? install("crl.pem", revoked.value()) : Unit{};  // the controller may be off
+Result<Unit> renew_membership(const AgentSettings& settings) {
+  if (!installed_access_list()) return Unit{};
+  const reactor::Fd lock = lock_files();
+  auto done = renew(settings);
+  if (done.ok()) return done;
+  const bool has_expired = days_left().value_or(0) < 0;
+  if (has_expired) static_cast<void>(change_host({"no-tls"}));
+  return Error{Errc::refused,
+               (has_expired ? "the certificates have expired, and cannot be renewed: "
+                            : "cannot update the firewall and the certificates: ") +
+                   done.error().detail};
+}
+
+std::optional<std::string> installed_access_list() {
+  return read_file(pki_file("revision"));
+}
+
+void close_ports_to_hosts() {
+  if (!installed_access_list()) return;
+  if (const auto done = setup_host({"close"}); !done.ok())
+    drivers::log::warn("cannot close the pool's ports for the sleep: {}", done.error().detail);
 }
 
 bool has_migration_certificates() {

@@ -2,6 +2,7 @@
 // functions talk with the controller. They print what they do, and block.
 #pragma once
 
+#include <optional>
 #include <string>
 
 #include "reactor/result.h"
@@ -11,12 +12,18 @@ namespace tools::agent {
 
 /// `word`: ADDRESS:PORT/POOL/TOKEN. Errors: malformed, refused, unreachable.
 reactor::Result<reactor::Unit> join_pool(const std::string& word);
-/// Fetches a new certificate if this one is older than two months, and the list of revoked ones.
+/// Installs the pool's access list, and new certificates if ours are older than two months.
 /// Errors: refused, unreachable.
-reactor::Result<reactor::Unit> renew_certificate(const AgentSettings& settings);
-/// True if a join has given QEMU its certificates.
-bool has_migration_certificates();
+reactor::Result<reactor::Unit> renew_membership(const AgentSettings& settings);
 /// Undoes a join. Errors: refused.
 reactor::Result<reactor::Unit> leave_pool();
+
+/// The revision of the access list that is installed. None: this host has not joined.
+std::optional<std::string> installed_access_list();
+/// True if a join has given QEMU its certificates.
+bool has_migration_certificates();
+/// Closes the pool's ports to other hosts until the next renewal, because one of them may be
+/// removed while this host sleeps.
+void close_ports_to_hosts();
 
 }  // namespace tools::agent

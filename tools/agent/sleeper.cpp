@@ -12,6 +12,8 @@
 #include <thread>
 #include <utility>
 
+#include "tools/agent/membership.h"
+
 namespace tools::agent {
 
 namespace {
@@ -234,6 +236,7 @@ SleepOutcome Sleeper::suspend_now(const actors::agent::SleepPlan& plan) {
   const Duration began = clocks_.boottime();
   const SleepProof proof{settings_.sys, clocks_};
   RtcAlarm alarm{settings_.sys};
+  close_ports_to_hosts();
   Failure failure = plan.wake_after ? alarm.set(*plan.wake_after) : std::nullopt;
   if (!failure) failure = suspend(settings_, false);
   Duration slept = clocks_.boottime() - began;

@@ -86,6 +86,18 @@ void add_advice_on_security(const Loaded& config, PoolSeen& pool) {
         "The memory of migrating VMs is not encrypted to and from:" + plain +
         "\n  fix: remove other certificates of QEMU there (/etc/pki/qemu, qemu.conf), and type "
         "`nemuri host add`; or set migration.tls: false");
+  const auto redis = drivers::redis::endpoint_of(config.drivers, config.settings.pool);
+  if (!redis.ok() || !pool.why_no_redis.empty()) return;
+  const auto revision = ask_once(
+      redis.value(), {"GET", drivers::redis::Keys{config.settings.pool}.access_revision()});
+  const std::string behind = hosts_where(pool, [&](const auto& info) {
+    const auto& own = info.facts->access_list;
+    return revision.ok() && own && *own != revision.value().text &&
+           info.state != actors::ports::AgentState::down;
+  });
+  if (!behind.empty())
+    pool.advice.push_back("The firewall and the list of revoked hosts are out of date on:" +
+                          behind + "\n  fix: if this lasts, see there: journalctl -u nemuri-renew");
 }
 
 std::vector<std::string> advice_on_setup(const Loaded& config) {

@@ -4,9 +4,12 @@
 
 #include "actors/base/json.h"
 #include "actors/host/power_profile.h"
+#include "drivers/os/addresses.h"
 #include "drivers/os/log.h"
 #include "drivers/os/private_files.h"
 #include "drivers/redis/access.h"
+#include "reactor/resolver.h"
+#include "tools/daemon/authorities.h"
 
 namespace tools::daemon {
 
@@ -14,35 +17,57 @@ using drivers::Application;
 using drivers::Invitation;
 using drivers::Member;
 using drivers::config::kMembers;
-using drivers::config::kPki;
-using drivers::pki::Authority;
+using drivers::config::kRevoked;
 using drivers::redis::Value;
 using reactor::Result;
 using reactor::Unit;
 
 namespace {
 
-constexpr int kHostCertificateDays = 365;
-
 std::filesystem::file_time_type changed_at(const std::string& folder) {
   std::error_code missing;
   return std::filesystem::last_write_time(folder, missing);
 }
 
-std::optional<std::string> certificate_for(const Authority& authority, const std::string& host,
-                                           const Member& member) {
-  return authority.issue({host, {member.address}, member.public_key}, kHostCertificateDays);
-}
-
-std::string secret_file(const std::string& state_dir, const std::string& host) {
-  return state_dir + drivers::redis::kSecrets + "/" + drivers::redis::agent_user({host});
-}
-
-std::vector<std::string> revoked_keys(const std::string& state_dir) {
-  std::vector<std::string> out;
-  const auto text = reactor::read_file(state_dir + kPki + "/revoked.json");
-  if (!text.ok() || !actors::from_json_text(text.value(), out)) out.clear();
+std::string as_lines(const std::set<std::string>& items) {
+  std::string out;
+  for (const std::string& item : items)
+    out += item + "\n";
   return out;
+}
+
+// A machine with several addresses may connect from any of them. So each reports all.
+drivers::PkiFiles who_may_connect(const drivers::config::Loaded& config,
+                                  const drivers::config::Members& members,
+                                  const actors::Pool& pool) {
+  const auto& allowed = config.drivers.firewall_allow;
+  std::set<std::string> controllers{allowed.begin(), allowed.end()}, hosts, names;
+  const auto add = [](std::set<std::string>& to, const std::vector<std::string>& addresses) {
+    std::ranges::copy_if(addresses, std::inserter(to, to.end()), reactor::is_address);
+  };
+  add(controllers, drivers::os::source_addresses());
+  if (const auto proxies = drivers::redis::parse_url(config.drivers.redis.listen); proxies.ok())
+    for (const drivers::redis::HostPort& proxy : proxies.value().servers)
+      add(controllers, {proxy.host});
+  for (const actors::HostConfig& host : config.settings.hosts) {
+    if (config.drivers.revoked.contains(host.name)) continue;
+    names.insert(host.name.text);
+    if (const auto member = members.find(host.name.text); member != members.end())
+      add(hosts, {member->second.address, member->second.migration_address});
+    const auto known = pool.hosts.find(host.name);
+    if (known == pool.hosts.end()) continue;
+    if (const auto& info = known->second.actor.info();
+        info && info->facts && info->facts->addresses)
+      add(hosts, *info->facts->addresses);
+  }
+  return {{"controllers", as_lines(controllers)},
+          {"hosts", as_lines(hosts)},
+          {"names", as_lines(names)}};
+}
+
+void refuse_revoked(const std::string& state_dir) {
+  if (const auto written = write_revocation_list(state_dir); !written.ok())
+    drivers::log::error("the controller may accept revoked keys: {}", written.error().detail);
 }
 
 template <class T>
@@ -54,68 +79,41 @@ std::optional<T> parsed_reply(const Result<Value>& reply) {
 
 }  // namespace
 
-std::optional<Authority> authority_of(const std::string& state_dir) {
-  const auto key = reactor::read_file(state_dir + kPki + "/cakey.pem");
-  const auto certificate = reactor::read_file(state_dir + kPki + "/cacert.pem");
-  if (!key.ok() || !certificate.ok()) return std::nullopt;
-  return Authority{key.value(), certificate.value()};
-}
-
-// The controller's certificate never expires, because its key lies beside that of the authority.
-// The authority's certificate comes last, so that an interrupted call can be repeated.
-Result<Unit> create_authority(const std::string& state_dir, const std::string& pool) {
-  namespace pki = drivers::pki;
-  const std::string key = pki::new_key(), client = pki::new_key();
-  const Authority authority{key, pki::self_signed(key, ("nemuri " + pool).substr(0, 64))};
-  const pki::Subject controller{"nemuri controller", {}, pki::public_key_in(client).value()};
-  const std::string qemu = pki::new_key(), of_qemu = pki::new_key();
-  const Authority for_qemu{of_qemu, pki::self_signed(of_qemu, "nemuri migrations")};
-  const pki::Subject peer{
-      "nemuri QEMU", {drivers::kMigrationPeer}, pki::public_key_in(qemu).value()};
-  auto done = drivers::os::make_private_folder(state_dir + kPki);
-  for (const auto& [name, text] :
-       {std::pair{"/qemu-key.pem", qemu}, std::pair{"/qemu-ca.pem", for_qemu.certificate},
-        std::pair{"/qemu-cert.pem", for_qemu.issue(peer, pki::kForEverDays).value()},
-        std::pair{"/clientkey.pem", client},
-        std::pair{"/clientcert.pem", authority.issue(controller, pki::kForEverDays).value()},
-        std::pair{"/cakey.pem", key}, std::pair{"/cacert.pem", authority.certificate}})
-    if (done.ok()) done = drivers::os::write_private_file(state_dir + kPki + name, text);
-  return done;
-}
-
-Result<Unit> lock_out(const std::string& state_dir, const std::string& host) {
-  const auto members = drivers::config::read_members(state_dir);
-  if (!members.ok()) return members.error();
-  std::remove(secret_file(state_dir, host).c_str());
-  if (!members.value().contains(host) || !authority_of(state_dir)) return Unit{};
-  std::vector<std::string> keys = revoked_keys(state_dir);
-  keys.push_back(members.value().at(host).public_key);
-  return drivers::os::write_private_file(state_dir + kPki + "/revoked.json",
-                                         actors::json_text(keys));
-}
-
 Enrolment::Enrolment(reactor::Loop& loop, const drivers::redis::Endpoint& redis,
-                     const drivers::config::Loaded& config, std::function<void()> reload,
-                     Joined joined)
+                     const drivers::config::Loaded& config,
+                     std::function<const actors::Pool&()> pool, Events events)
     : config_(config),
       keys_(config.settings.pool),
-      reload_(std::move(reload)),
-      joined_(std::move(joined)),
+      pool_(std::move(pool)),
+      events_(std::move(events)),
+      revoked_(drivers::config::revoked_keys(state_dir())),
       members_changed_(changed_at(state_dir() + kMembers)),
-      redis_(loop, redis, {.up = [this] { publish_certificates(); }, .down = [](const auto&) {}}, 0,
+      revoked_changed_(changed_at(state_dir() + kRevoked)),
+      redis_(loop, redis, {.up = [this] { connected(); }, .down = [](const auto&) {}}, 0,
              drivers::redis::Voice::silent),
       looks_(loop, [this] { look(); }),
-      renewals_(loop, [this] { publish_certificates(); }) {
-  constexpr reactor::Duration kOften{250}, kDaily{24 * 3'600'000};
+      pool_looks_(loop, [this] { follow_pool(); }),
+      renewals_(loop, [this] { renew_all(); }) {
+  constexpr reactor::Duration kOften{250}, kSeldom{2'000}, kDaily{24 * 3'600'000};
   if (const auto members = drivers::config::read_members(state_dir()); members.ok())
     members_ = members.value();
+  refuse_revoked(state_dir());
   looks_.start(kOften, kOften);
+  pool_looks_.start(kSeldom, kSeldom);
   renewals_.start(kDaily, kDaily);
+}
+
+// Redis may have lost its data.
+void Enrolment::connected() {
+  access_ = {};
+  follow_pool();
+  renew_all();
 }
 
 void Enrolment::look() {
   follow_members();
   if (!redis_.up()) return;
+  if (!due_.empty()) publish_certificates(due_.extract(due_.begin()).value());
   redis_.command({"GETDEL", keys_.application()}, [this](const Result<Value>& reply) {
     const auto application = parsed_reply<Application>(reply);
     if (!application) return;
@@ -128,23 +126,51 @@ void Enrolment::look() {
 }
 
 void Enrolment::follow_members() {
-  const auto changed = changed_at(state_dir() + kMembers);
-  if (std::exchange(members_changed_, changed) == changed) return;
+  const auto changed =
+      std::pair{changed_at(state_dir() + kMembers), changed_at(state_dir() + kRevoked)};
+  if (changed == std::pair{members_changed_, revoked_changed_}) return;
+  std::tie(members_changed_, revoked_changed_) = changed;
   const auto members = drivers::config::read_members(state_dir());
   if (!members.ok()) return drivers::log::error("{}", members.error().detail);
-  if (std::exchange(members_, members.value()) == members.value()) return;
-  reload_();
-  publish_certificates();
+  const auto revoked = drivers::config::revoked_keys(state_dir());
+  if (members_ == members.value() && revoked_ == revoked) return;
+  members_ = members.value();
+  revoked_ = revoked;
+  refuse_revoked(state_dir());
+  events_.reload();
+  follow_pool();
 }
 
-void Enrolment::publish_certificates() {
-  const auto authority = authority_of(state_dir());
-  if (!authority) return;
-  if (const auto keys = revoked_keys(state_dir()); !keys.empty())
-    redis_.command({"SET", keys_.revoked(), authority->revoke(keys).value_or("")});
+// The lists of revoked keys get another signature each time, so the revision has only their
+// content.
+void Enrolment::follow_pool() {
+  if (!redis_.up()) return;
+  drivers::AccessList next{{}, who_may_connect(config_, members_, pool_())};
+  std::string content = actors::json_text(next.files) + actors::json_text(revoked_);
+  for (const Purpose purpose : {Purpose::libvirt, Purpose::qemu})
+    if (const auto authority = authority_of(state_dir(), purpose))
+      content += authority->certificate;
+  next.revision = drivers::pki::fingerprint_of(content);
+  if (next.revision == access_.revision) return;
+  std::ranges::move(files_of_authorities(state_dir()), std::back_inserter(next.files));
+  access_ = std::move(next);
+  redis_.command({"MSET", keys_.access_list(), actors::json_text(access_), keys_.access_revision(),
+                  access_.revision},
+                 [this](const Result<Value>& reply) {
+                   if (!reply.ok()) access_.revision.clear();
+                 });
+}
+
+// Signing takes some milliseconds, so look() takes one host at a time.
+void Enrolment::renew_all() {
   for (const auto& [host, member] : members_)
-    if (const auto certificate = certificate_for(*authority, host, member))
-      redis_.command({"SET", keys_.certificate({host}), *certificate});
+    due_.insert(host);
+}
+
+void Enrolment::publish_certificates(const std::string& host) {
+  if (!members_.contains(host) || config_.drivers.revoked.contains({host})) return;
+  redis_.command({"SET", keys_.certificate({host}),
+                  actors::json_text(certificates_for(state_dir(), host, members_.at(host)))});
 }
 
 // The host applies again until it has an answer, so nothing has to be remembered here.
@@ -160,10 +186,10 @@ void Enrolment::answer(const Application& application, Invitation invitation) {
   const bool was_admitted = !invitation.public_key.empty() && !invitation.objection;
   const auto admitted = admit(invitation.host, member);
   if (admitted.ok() && (replaces || !was_admitted))
-    joined_({{invitation.host},
-             fmt::format("with the address {} and the key {}", member.address,
-                         drivers::pki::fingerprint_of(member.public_key)),
-             replaces});
+    events_.joined({{invitation.host},
+                    fmt::format("with the address {} and the key {}", member.address,
+                                drivers::pki::fingerprint_of(member.public_key)),
+                    replaces});
   const auto host = std::ranges::find(config_.settings.hosts, actors::HostId{invitation.host},
                                       &actors::HostConfig::name);
   invitation.public_key = member.public_key;
@@ -184,7 +210,7 @@ Result<Unit> Enrolment::admit(const std::string& host, Member member) {
   if (const auto fault = drivers::config::fault_of(member)) return refuse(*fault);
   if (drivers::pki::public_key_in(member.public_key) != member.public_key)
     return refuse("its key is malformed");
-  if (std::ranges::count(revoked_keys(state_dir()), member.public_key) > 0)
+  if (std::ranges::count(revoked_, member.public_key) > 0)
     return refuse("it was removed from the pool; type `nemuri-agent --leave`, and use a new line");
   if (member.bmc == member.address) member.bmc.clear();
   for (const auto& [name, other] : members_) {
@@ -205,31 +231,24 @@ Result<Unit> Enrolment::admit(const std::string& host, Member member) {
                                            actors::json_text(member) + "\n");
   members_changed_ = {};
   follow_members();
+  publish_certificates(host);
   return done;
 }
 
-// None: Redis has no user for the host yet.
+// None: Redis has no user for the host yet, or no access list.
 std::optional<drivers::Welcome> Enrolment::welcome(const actors::HostConfig& host,
                                                    const Member& member) const {
-  const auto secret = drivers::os::read_password(secret_file(state_dir(), host.name.text));
-  if (!secret.ok()) return std::nullopt;
+  const auto secret =
+      drivers::os::read_password(drivers::redis::password_file(state_dir(), host.name));
+  if (!secret.ok() || access_.revision.empty()) return std::nullopt;
   drivers::Welcome out{
-      secret.value(),
-      {},
+      secret.value(), certificates_for(state_dir(), host.name.text, member), access_,
       how_it_sleeps(host, config_.settings.power,
                     {.qemu_user = {}, .address_here = {}, .can_suspend = member.has_s3})};
   if (host.wake_methods.empty() && !member.bmc.empty())
     out.sleep =
         "can sleep when nemuri has a login for its BMC. Type on the management node: nemuri "
         "init --bmc-user USER --bmc-password-file FILE";
-  const auto authority = authority_of(state_dir());
-  if (!authority) return out;
-  out.files.push_back({"ca.pem", authority->certificate});
-  out.files.push_back(
-      {"cert.pem", certificate_for(*authority, host.name.text, member).value_or("")});
-  for (const char* name : {"qemu-ca.pem", "qemu-cert.pem", "qemu-key.pem"})
-    if (const auto text = reactor::read_file(state_dir() + kPki + "/" + name); text.ok())
-      out.files.push_back({name, text.value()});
   return out;
 }
 

@@ -1,40 +1,42 @@
-// The controller's side of a join (drivers/member.h). It also keeps a fresh certificate for each
-// host in Redis, and the list of revoked ones. Hosts fetch both from there.
+// The controller's side of a join (drivers/member.h). It also keeps the access list in Redis, and
+// fresh certificates for each host. Hosts fetch both from there.
 #pragma once
 
 #include <filesystem>
 #include <functional>
+#include <set>
 
 #include "actors/messages/input.h"
+#include "actors/pool/pool.h"
 #include "drivers/config/config.h"
 #include "drivers/config/members.h"
-#include "drivers/pki/pki.h"
 #include "drivers/redis/connection.h"
 #include "drivers/redis/keys.h"
 
 namespace tools::daemon {
 
-/// None: the pool uses somebody else's certificates, or none.
-std::optional<drivers::pki::Authority> authority_of(const std::string& state_dir);
-/// Also makes the controller's own certificate. Errors: refused.
-reactor::Result<reactor::Unit> create_authority(const std::string& state_dir,
-                                                const std::string& pool);
-/// Takes the password and the certificates away from a member. Errors: refused.
-reactor::Result<reactor::Unit> lock_out(const std::string& state_dir, const std::string& host);
-
 class Enrolment {
  public:
-  using Joined = std::function<void(const actors::input::HostJoined&)>;
+  struct Events {
+    /// Reads the settings again, and so changes `config`. Called whenever a member has been added,
+    /// revoked or removed.
+    std::function<void()> reload;
+    /// Called once for each line that has admitted a host.
+    std::function<void(const actors::input::HostJoined&)> joined;
+  };
 
-  /// `reload` reads the settings again, and so changes `config`. It is called whenever a member
-  /// has been added or removed. `joined` is called once for each line that has admitted a host.
+  /// `pool` tells what the agents report.
   Enrolment(reactor::Loop& loop, const drivers::redis::Endpoint& redis,
-            const drivers::config::Loaded& config, std::function<void()> reload, Joined joined);
+            const drivers::config::Loaded& config, std::function<const actors::Pool&()> pool,
+            Events events);
 
  private:
+  void connected();
   void look();
   void follow_members();
-  void publish_certificates();
+  void follow_pool();
+  void renew_all();
+  void publish_certificates(const std::string& host);
   void answer(const drivers::Application& application, drivers::Invitation invitation);
   reactor::Result<reactor::Unit> admit(const std::string& host, drivers::Member member);
   std::optional<drivers::Welcome> welcome(const actors::HostConfig& host,
@@ -43,12 +45,15 @@ class Enrolment {
 
   const drivers::config::Loaded& config_;
   const drivers::redis::Keys keys_;
-  std::function<void()> reload_;
-  Joined joined_;
+  const std::function<const actors::Pool&()> pool_;
+  const Events events_;
   drivers::config::Members members_;
-  std::filesystem::file_time_type members_changed_;
+  std::vector<std::string> revoked_;
+  std::filesystem::file_time_type members_changed_, revoked_changed_;
+  drivers::AccessList access_;  ///< as in Redis
+  std::set<std::string> due_;   ///< hosts that need new certificates in Redis
   drivers::redis::Connection redis_;
-  reactor::Timer looks_, renewals_;
+  reactor::Timer looks_, pool_looks_, renewals_;
 };
 
 }  // namespace tools::daemon

@@ -72,8 +72,10 @@ Leader::Leader(reactor::Loop& loop, RunOptions options, Daemon& daemon, PoolHost
   relay_.set(&controller_, &controller_);
   if (!config_.drivers.redis.listen.empty())
     enrolment_.emplace(
-        loop, daemon.parts().redis, config_, [this] { reload(); },
-        [this](const auto& joined) { controller_.command(joined); });
+        loop, daemon.parts().redis, config_,
+        [this]() -> const actors::Pool& { return controller_.reconciler().pool(); },
+        Enrolment::Events{[this] { reload(); },
+                          [this](const auto& joined) { controller_.command(joined); }});
   daemon_.set_role(this);
   daemon_.peers().lead([this] { return hosts_to_keep_off(); });
   loop_.on_tick([this] { controller_.tick(); });

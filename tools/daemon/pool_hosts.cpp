@@ -51,6 +51,8 @@ class RealHosts final : public PoolHosts {
   actors::ports::Cloud* cloud() override { return cloud_.get(); }
   void configure(const Loaded& config) override {
     meters_.configure(config.drivers);
+    for (const actors::HostId& host : config.drivers.revoked)
+      hypervisor_.reconnect(host, "its key is revoked");
     wake_.configure(make_power_drivers(config), config.drivers.wake.operations);
   }
 

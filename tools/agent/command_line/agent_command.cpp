@@ -136,7 +136,7 @@ void add_options(CLI::App& app, Options& options) {
       ->configurable(false);
   app.add_flag("--leave", options.leave, "Undo --join. VMs keep running")->configurable(false);
   app.add_flag("--renew", options.renew,
-               "Fetch a new certificate for libvirt if it is time, and end")
+               "Update the firewall and the certificates from the controller, and end")
       ->configurable(false);
   app.add_flag("--check-start", options.check_start,
                "For libvirt's hook: read a VM's XML, and end with 3 if it runs on another host")
@@ -173,7 +173,7 @@ int run(const Options& options) {
   settings.suspend_command = words(options.suspend_command);
   if (!options.capacity_cores.empty()) settings.capacity = {*mcores(options.capacity_cores)};
   if (options.check_start) check_start(settings, {std::istreambuf_iterator{std::cin}, {}});
-  if (options.renew) return exit_code_of(renew_certificate(settings));
+  if (options.renew) return exit_code_of(renew_membership(settings));
   return run_agent(settings);
 }
 

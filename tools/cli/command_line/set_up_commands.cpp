@@ -83,6 +83,8 @@ void add_members(CLI::App& host, int& exit_code) {
                                  "Example: nemuri host remove srv2 | ssh srv2 sh\n`nemuri "
                                  "maintenance` moves its VMs away first.");
   remove.add_option("host", options->hosts, "Name of the host")->required()->expected(1);
+  remove.add_flag("--force", options->force,
+                  "Lock it out at once, even if it has VMs. For a stolen or hostile host");
   on_pool(remove, exit_code, Needs::hosts, options, cli::remove_host);
 }
 

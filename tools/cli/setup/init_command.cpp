@@ -1,8 +1,5 @@
 // nemuri init and nemuri pool dry-run: the commands that write conf.yaml.
-#include <arpa/inet.h>
 #include <fmt/format.h>
-#include <ifaddrs.h>
-#include <net/if.h>
 #include <unistd.h>
 
 #include <filesystem>
@@ -10,13 +7,16 @@
 
 #include "actors/base/json_text.h"
 #include "drivers/config/edit.h"
+#include "drivers/config/members.h"
 #include "drivers/config/wake_method_rules.h"
+#include "drivers/os/addresses.h"
 #include "drivers/os/private_files.h"
+#include "reactor/resolver.h"
 #include "tools/base/load_config.h"
 #include "tools/cli/setup/installation.h"
 #include "tools/cli/setup/setup.h"
 #include "tools/cli/socket_client.h"
-#include "tools/daemon/enrolment.h"
+#include "tools/daemon/authorities.h"
 
 namespace tools::cli {
 
@@ -68,15 +68,10 @@ std::string device_of_default_route() {
 Result<std::string> own_address() {
   const std::string wanted = device_of_default_route();
   std::vector<std::string> found;
-  ifaddrs* all = nullptr;
-  if (getifaddrs(&all) != 0) all = nullptr;
-  for (const ifaddrs* one = all; one != nullptr; one = one->ifa_next) {
-    const std::string_view device = one->ifa_name;
-    if (one->ifa_addr == nullptr || one->ifa_addr->sa_family != AF_INET) continue;
-    if (wanted.empty() ? device == "lo" || device.starts_with("virbr") : device != wanted) continue;
-    found.emplace_back(inet_ntoa(reinterpret_cast<const sockaddr_in*>(one->ifa_addr)->sin_addr));
-  }
-  if (all != nullptr) freeifaddrs(all);
+  for (const auto& [device, address] : drivers::os::own_addresses())
+    if (reactor::is_ipv4(address) &&
+        (wanted.empty() ? device != "lo" && !device.starts_with("virbr") : device == wanted))
+      found.push_back(address);
   if (found.size() == 1 || (!found.empty() && !wanted.empty())) return found.front();
   return Error{Errc::refused,
                "add --address with the address at which the hosts reach this machine"};
@@ -103,7 +98,10 @@ Result<Unit> fill_state_folder(const drivers::config::Loaded& config, const std:
   auto done = drivers::os::make_private_folder(folder, drivers::os::kPassThrough);
   if (done.ok() && !password.empty())
     done = drivers::os::write_private_file(config.drivers.wake.bmc.password_file, password);
-  if (!done.ok() || daemon::authority_of(folder)) return done;
+  using daemon::Purpose;
+  if (done.ok() && !daemon::authority_of(folder, Purpose::qemu))
+    done = daemon::create_authority(folder, Purpose::qemu, config.settings.pool);
+  if (!done.ok() || daemon::authority_of(folder, Purpose::libvirt)) return done;
   if (has_other_certificates()) {
     std::puts(
         "libvirt has certificates here, so nemuri makes none. The user nemuri must be able to read "
@@ -111,7 +109,7 @@ Result<Unit> fill_state_folder(const drivers::config::Loaded& config, const std:
     return done;
   }
   fmt::print("Creating the pool's certificate authority in {}{}\n", folder, drivers::config::kPki);
-  return daemon::create_authority(folder, config.settings.pool);
+  return daemon::create_authority(folder, Purpose::libvirt, config.settings.pool);
 }
 
 Result<std::string> first_settings(const InitOptions& options) {

@@ -4,6 +4,7 @@
 #include <thread>
 
 #include "actors/base/json.h"
+#include "drivers/config/members.h"
 #include "drivers/config/text_rules.h"
 #include "drivers/pki/certificate.h"
 #include "drivers/redis/access.h"
@@ -11,7 +12,7 @@
 #include "tools/base/load_config.h"
 #include "tools/cli/setup/setup.h"
 #include "tools/cli/socket_client.h"
-#include "tools/daemon/enrolment.h"
+#include "tools/daemon/authorities.h"
 
 namespace tools::cli {
 
@@ -140,9 +141,8 @@ int add_hosts(const MemberOptions& options) {
   if (!config) return kBadUsage;
   if (const auto why = why_none_can_join(options, *config))
     return fail("host add", *why, kBadUsage);
-  const bool tls = daemon::authority_of(config->drivers.state_dir).has_value();
   for (const std::string& host : options.hosts) {
-    const auto word = invite(*config, {host, options.address, tls});
+    const auto word = invite(*config, {host, options.address});
     if (!word.ok()) return fail("host add", word.error().detail);
     fmt::print("echo {} | nemuri-agent --join  # on {}\n", word.value(), host);
   }
@@ -162,15 +162,22 @@ int remove_host(const MemberOptions& options) {
     return was_invited ? 0 : fail("host remove", "there is no host '" + name + "' in the pool");
   auto why = why_host_must_stay(*config, name);
   if (!why) why = why_settings_need(options.config, name);
-  if (why) return fail("host remove", *why);
+  if (why && !options.force)
+    return fail("host remove", *why + "; or lock it out at once with --force");
   if (const auto done = daemon::lock_out(state_dir, name); !done.ok())
     return fail("host remove", done.error().detail);
+  if (why) {
+    fmt::print(stderr,
+               "{0} is locked out. It stays in the pool as unreachable, so that its VMs are not "
+               "forgotten.\nSwitch it off, and type: nemuri recover {0}; nemuri host remove {0}\n",
+               name);
+    return 0;
+  }
   if (std::remove(drivers::config::member_file(state_dir, name).c_str()) != 0)
     return fail("host remove", "cannot delete the file of " + name + ": " + std::strerror(errno));
   forget_in_redis(*config, {name});
   fmt::print(stderr,
-             "{} has left the pool. Within an hour, the other hosts refuse its certificate. To "
-             "undo its set-up, type there as root:\n",
+             "{} has left the pool, and is locked out. To undo its set-up, type there as root:\n",
              name);
   std::puts("nemuri-agent --leave");
   return 0;

@@ -17,6 +17,7 @@ struct MemberOptions {
   std::string config = kConfigFile;
   std::vector<std::string> hosts;
   std::string address;
+  bool force = false;
 };
 int add_hosts(const MemberOptions& options);
 int remove_host(const MemberOptions& options);
