@@ -6,6 +6,10 @@
 //    writes the welcome so that only this host's key can read it.
 // 4. The host sets itself up, and deletes the invitation. Until then it can repeat all of this.
 // 5. From then on, its agent follows the pool's AccessList.
+//
+// After `nemuri pool rotate-secrets`, the host's old password is the token of an invitation that
+// has a Welcome already. So a host that slept gets the new secrets, and a thief of the password
+// does not.
 #pragma once
 
 #include <optional>

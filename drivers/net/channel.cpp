@@ -53,9 +53,15 @@ SSL_CTX* new_client_context() {
   return out;
 }
 
+// Each certificate of the chain must be signed by the next one, up to the one with the digest.
 int has_digest(X509_STORE_CTX* shown, void* digest) {
-  if (pki::digest_of(*X509_STORE_CTX_get0_cert(shown)) == *static_cast<std::string*>(digest))
-    return 1;
+  const auto* chain = X509_STORE_CTX_get0_untrusted(shown);
+  X509* last = X509_STORE_CTX_get0_cert(shown);
+  for (int next = 1; last != nullptr; ++next) {
+    if (pki::digest_of(*last) == *static_cast<std::string*>(digest)) return 1;
+    X509* signer = sk_X509_value(chain, next);
+    last = signer != nullptr && X509_verify(last, X509_get0_pubkey(signer)) == 1 ? signer : nullptr;
+  }
   X509_STORE_CTX_set_error(shown, X509_V_ERR_CERT_REJECTED);
   return 0;
 }

@@ -35,7 +35,7 @@ struct Destination {
 };
 
 /// These make a client's context. It trusts the system's authorities, or only the certificate with
-/// this digest.
+/// this digest and its successors (pki::replace_certificate()).
 pki::TlsContext trusting_the_system();
 pki::TlsContext trusting_only(const std::string& digest);
 /// For a client with a certificate of its own. All are PEM files; the list of `revoked` servers may

@@ -61,6 +61,18 @@ Result<std::string> own_certificate(const std::string& path) {
   return no_certificate(path);
 }
 
+Result<reactor::Unit> replace_certificate(const std::string& path) {
+  if (const auto digest = own_certificate(path); !digest.ok()) return digest.error();
+  const auto old = os::read_small_file(path);
+  if (!old.ok()) return old.error();
+  const std::string key = new_key(), &text = old.value();
+  const auto next =
+      Authority{text, text}.issue({"nemuri", {}, public_key_in(key).value()}, kForEverDays);
+  if (!next) return no_certificate(path);
+  return os::write_private_file(path,
+                                key + *next + text.substr(text.find("-----BEGIN CERT")) + "\n");
+}
+
 // Allows only one signature algorithm, small key-exchange groups, and no key updates. Otherwise a
 // client could cause much work with few bytes.
 Result<TlsContext> tls_of_server(const std::string& path) {
@@ -75,7 +87,7 @@ Result<TlsContext> tls_of_server(const std::string& path) {
     if (SSL_get_state(ssl) == TLS_ST_SR_KEY_UPDATE)
       SSL_set_shutdown(const_cast<SSL*>(ssl), SSL_RECEIVED_SHUTDOWN);
   });
-  if (SSL_CTX_use_certificate_file(tls.get(), path.c_str(), SSL_FILETYPE_PEM) != 1 ||
+  if (SSL_CTX_use_certificate_chain_file(tls.get(), path.c_str()) != 1 ||
       SSL_CTX_use_PrivateKey_file(tls.get(), path.c_str(), SSL_FILETYPE_PEM) != 1)
     return no_certificate(path);
   return tls;

@@ -19,6 +19,10 @@ namespace drivers::pki {
 /// and writes it there, with its key. Errors: refused, malformed.
 reactor::Result<std::string> own_certificate(const std::string& path);
 
+/// Gives that file a new key. The old key signs the new certificate, and is then gone. So an agent
+/// that knows only an old digest can trust the new certificate. Errors: refused, malformed.
+reactor::Result<reactor::Unit> replace_certificate(const std::string& path);
+
 using TlsContext = std::shared_ptr<SSL_CTX>;
 
 /// Returns the TLS settings of a server that uses the file of own_certificate(). Errors: malformed.

@@ -1,6 +1,8 @@
 #include "drivers/redis/access.h"
 
 #include <algorithm>
+#include <iterator>
+#include <sstream>
 
 #include "drivers/os/log.h"
 #include "drivers/os/private_files.h"
@@ -29,6 +31,23 @@ Result<std::string> own_secret(const std::string& state_dir, const std::string& 
   if (written.ok()) written = os::write_private_file(path, secret + "\n");
   if (!written.ok()) return written.error();
   return secret;
+}
+
+Result<reactor::Unit> retire_secret(const std::string& path) {
+  const auto secret = os::read_password(path);
+  if (!secret.ok()) return reactor::Unit{};
+  std::string all;
+  for (const std::string& earlier : retired_secrets(path))
+    all += earlier + "\n";
+  auto written = os::write_private_file(retired_file(path), all + secret.value() + "\n");
+  if (written.ok()) std::remove(path.c_str());
+  return written;
+}
+
+std::vector<std::string> retired_secrets(const std::string& path) {
+  const auto text = reactor::read_file(retired_file(path));
+  std::istringstream words{text.ok() ? text.value() : ""};
+  return {std::istream_iterator<std::string>{words}, {}};
 }
 
 Result<Credentials> read_credentials(const std::string& state_dir, const std::vector<HostId>& hosts,

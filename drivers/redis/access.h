@@ -29,6 +29,14 @@ inline std::string password_file(const std::string& state_dir, const actors::Hos
 reactor::Result<std::string> own_secret(const std::string& state_dir, const std::string& name,
                                         const std::string& certificate = {});
 
+/// Moves the secret in this file to the end of retired_file(). Errors: refused.
+reactor::Result<reactor::Unit> retire_secret(const std::string& path);
+/// Has the earlier secrets, until their user is known to have the new one.
+inline std::string retired_file(const std::string& path) {
+  return path + "+retired";
+}
+std::vector<std::string> retired_secrets(const std::string& path);
+
 /// What the proxy needs to let hosts in.
 struct Credentials {
   pki::TlsContext tls;

@@ -132,11 +132,13 @@ void Mirror::push(const std::string& version) {
   if (scan() || differs_) write_some();
 }
 
+// A new leader writes its version even if no file differs. Otherwise, what a command changes in its
+// folder during its next restart would be replaced by the files in Redis.
 void Mirror::write_some() {
   std::vector<std::string> paths = differences();
   std::erase_if(paths, [this](const std::string& path) { return unsaved_.contains(path); });
   differs_ = paths.size() > kFilesAtOnce;
-  if (paths.empty() && !version_->empty()) return;
+  if (paths.empty() && wrote(*version_)) return;
   paths.resize(std::min(paths.size(), kFilesAtOnce));
   const bool partial = differs_ && version_->empty();
   const std::string next = partial ? "" : holder_of(lease_value_) + " " + pki::random_hex(8);

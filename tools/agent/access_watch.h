@@ -1,8 +1,8 @@
 // Keeps this host's copy of the pool's access list current (drivers/member.h).
 //
 // The agent's sandbox allows no change of the system. So it starts nemuri-renew.service for that:
-// when the list has changed, and after each start and sleep. On a host that has not joined, this
-// class does nothing.
+// when the list or the password has changed, and after each start and sleep. On a host that has not
+// joined, this class does nothing.
 #pragma once
 
 #include <functional>

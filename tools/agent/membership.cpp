@@ -107,6 +107,13 @@ drivers::Member member_of(const std::string& facts, const std::string& key,
           of["s3"] == "yes"};
 }
 
+std::optional<drivers::Welcome> welcome_in(const drivers::Invitation& invitation,
+                                           const std::string& key) {
+  const auto text = drivers::pki::unseal(invitation.welcome.value_or(""), key);
+  if (drivers::Welcome out; text && actors::from_json_text(*text, out)) return out;
+  return std::nullopt;
+}
+
 struct Join {
   drivers::redis::Endpoint controller;
   std::string url, pool;
@@ -115,8 +122,7 @@ struct Join {
 
   Result<drivers::Invitation> invitation() const {
     const auto saved = drivers::redis::ask_once(controller, {"GET", key()});
-    if (!saved.ok() && saved.error().detail.find("WRONGPASS") == std::string::npos)
-      return saved.error();
+    if (!saved.ok() && !is_refused_login(saved.error().detail)) return saved.error();
     if (drivers::Invitation out; saved.ok() && actors::from_json_text(saved.value().text, out))
       return out;
     return Error{Errc::refused,
@@ -145,8 +151,7 @@ struct Join {
                          it.host};
       if (it.objection)
         return Error{Errc::refused, "the controller refuses this host: " + *it.objection};
-      const auto text = drivers::pki::unseal(it.welcome.value_or(""), own_key);
-      if (drivers::Welcome welcome; text && actors::from_json_text(*text, welcome)) return welcome;
+      if (auto welcome = welcome_in(it, own_key)) return *std::move(welcome);
     }
     return Error{Errc::unreachable,
                  "the controller does not admit this host; type there: nemuri run --check"};
@@ -202,12 +207,33 @@ std::optional<int> days_left() {
   return out;
 }
 
+// The password comes last, because the old one lets us try again.
+Result<Unit> take_new_secrets(const AgentSettings& settings, drivers::redis::Endpoint controller) {
+  const auto old = drivers::os::read_password(settings.redis_password_file);
+  if (!old.ok()) return old.error();
+  controller.user = drivers::redis::kNewcomer;
+  const auto invitation =
+      fetch<drivers::Invitation>(controller, drivers::redis::Keys{settings.pool}.join(old.value()));
+  const auto welcome =
+      invitation.ok() ? welcome_in(invitation.value(), read_file(pki_file("key.pem")).value_or(""))
+                      : std::nullopt;
+  if (!welcome)
+    return Error{Errc::refused,
+                 "the controller does not know this machine; type there: nemuri host add " +
+                     settings.host.text};
+  if (auto done = install(welcome->certificates, welcome->access); !done.ok()) return done;
+  std::puts("This host has the pool's new secrets.");
+  return drivers::os::write_private_file(settings.redis_password_file, welcome->secret + "\n");
+}
+
 Result<Unit> renew(const AgentSettings& settings) {
   constexpr int kRenewsAtDays = 300;
   const drivers::redis::Keys keys{settings.pool};
   const auto controller = known_controllers(settings);
   if (!controller.ok()) return controller.error();
   const auto access = fetch<drivers::AccessList>(controller.value(), keys.access_list());
+  if (!access.ok() && is_refused_login(access.error().detail))
+    return take_new_secrets(settings, controller.value());
   if (!access.ok()) return access.error();
   if (days_left().value_or(INT_MAX) >= kRenewsAtDays) return install({}, access.value());
   const auto fresh = fetch<drivers::PkiFiles>(controller.value(), keys.certificate(settings.host));

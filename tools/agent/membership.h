@@ -13,11 +13,16 @@ namespace tools::agent {
 /// `word`: ADDRESS:PORT/POOL/TOKEN. Errors: malformed, refused, unreachable.
 reactor::Result<reactor::Unit> join_pool(const std::string& word);
 /// Installs the pool's access list, and new certificates if ours are older than two months.
-/// Errors: refused, unreachable.
+/// Fetches the pool's new secrets if the controller refuses our password. Errors: refused,
+/// unreachable.
 reactor::Result<reactor::Unit> renew_membership(const AgentSettings& settings);
 /// Undoes a join. Errors: refused.
 reactor::Result<reactor::Unit> leave_pool();
 
+/// `why` is an error of a connection to the controller.
+inline bool is_refused_login(const std::string& why) {
+  return why.find("WRONGPASS") != std::string::npos;
+}
 /// The revision of the access list that is installed. None: this host has not joined.
 std::optional<std::string> installed_access_list();
 /// True if a join has given QEMU its certificates.

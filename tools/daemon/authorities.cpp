@@ -90,7 +90,9 @@ drivers::PkiFiles files_of_authorities(const std::string& state_dir) {
 Result<Unit> lock_out(const std::string& state_dir, const std::string& host) {
   const auto members = drivers::config::read_members(state_dir);
   if (!members.ok()) return members.error();
-  std::remove(drivers::redis::password_file(state_dir, {host}).c_str());
+  const std::string password = drivers::redis::password_file(state_dir, {host});
+  std::remove(password.c_str());
+  std::remove(drivers::redis::retired_file(password).c_str());
   std::vector<std::string> keys = revoked_keys(state_dir);
   const auto member = members.value().find(host);
   if (member == members.value().end() || std::ranges::count(keys, member->second.public_key) > 0)

@@ -19,6 +19,7 @@ using drivers::Member;
 using drivers::config::kMembers;
 using drivers::config::kRevoked;
 using drivers::redis::Value;
+using drivers::redis::Words;
 using reactor::Result;
 using reactor::Unit;
 
@@ -34,6 +35,13 @@ std::string as_lines(const std::set<std::string>& items) {
   for (const std::string& item : items)
     out += item + "\n";
   return out;
+}
+
+const actors::ports::HostFacts* facts_of(const actors::Pool& pool, const actors::HostId& host) {
+  const auto known = pool.hosts.find(host);
+  if (known == pool.hosts.end()) return nullptr;
+  const auto& info = known->second.actor.info();
+  return info && info->facts ? &*info->facts : nullptr;
 }
 
 // A machine with several addresses may connect from any of them. So each reports all.
@@ -54,11 +62,8 @@ drivers::PkiFiles who_may_connect(const drivers::config::Loaded& config,
     names.insert(host.name.text);
     if (const auto member = members.find(host.name.text); member != members.end())
       add(hosts, {member->second.address, member->second.migration_address});
-    const auto known = pool.hosts.find(host.name);
-    if (known == pool.hosts.end()) continue;
-    if (const auto& info = known->second.actor.info();
-        info && info->facts && info->facts->addresses)
-      add(hosts, *info->facts->addresses);
+    if (const auto* facts = facts_of(pool, host.name); facts != nullptr && facts->addresses)
+      add(hosts, *facts->addresses);
   }
   return {{"controllers", as_lines(controllers)},
           {"hosts", as_lines(hosts)},
@@ -92,7 +97,11 @@ Enrolment::Enrolment(reactor::Loop& loop, const drivers::redis::Endpoint& redis,
       redis_(loop, redis, {.up = [this] { connected(); }, .down = [](const auto&) {}}, 0,
              drivers::redis::Voice::silent),
       looks_(loop, [this] { look(); }),
-      pool_looks_(loop, [this] { follow_pool(); }),
+      pool_looks_(loop,
+                  [this] {
+                    follow_pool();
+                    follow_handovers();
+                  }),
       renewals_(loop, [this] { renew_all(); }) {
   constexpr reactor::Duration kOften{250}, kSeldom{2'000}, kDaily{24 * 3'600'000};
   if (const auto members = drivers::config::read_members(state_dir()); members.ok())
@@ -107,6 +116,7 @@ Enrolment::Enrolment(reactor::Loop& loop, const drivers::redis::Endpoint& redis,
 void Enrolment::connected() {
   access_ = {};
   follow_pool();
+  follow_handovers();
   renew_all();
 }
 
@@ -154,11 +164,36 @@ void Enrolment::follow_pool() {
   if (next.revision == access_.revision) return;
   std::ranges::move(files_of_authorities(state_dir()), std::back_inserter(next.files));
   access_ = std::move(next);
+  handovers_.clear();
   redis_.command({"MSET", keys_.access_list(), actors::json_text(access_), keys_.access_revision(),
                   access_.revision},
                  [this](const Result<Value>& reply) {
                    if (!reply.ok()) access_.revision.clear();
                  });
+}
+
+// Whoever has an old password can delete its invitation. So we write it again, until the host
+// reports the new list.
+void Enrolment::follow_handovers() {
+  if (!redis_.up()) return;
+  for (const actors::HostConfig& host : config_.settings.hosts) {
+    const std::string& name = host.name.text;
+    const std::string file = drivers::redis::password_file(state_dir(), host.name);
+    if (!members_.contains(name)) continue;
+    const auto tokens = drivers::redis::retired_secrets(file);
+    if (tokens.empty()) continue;
+    const auto* facts = facts_of(pool_(), host.name);
+    const bool is_done = facts != nullptr && facts->access_list == access_.revision;
+    const Member& member = members_.at(name);
+    if (!handovers_.contains(name))
+      if (const auto sealed = welcome(host, member))
+        handovers_[name] = actors::json_text(Invitation{name, {}, member.public_key, sealed});
+    if (!handovers_.contains(name)) continue;
+    for (const std::string& token : tokens)
+      redis_.command(is_done ? Words{"DEL", keys_.join(token)}
+                             : Words{"SET", keys_.join(token), handovers_.at(name), "EX", "60"});
+    if (is_done) std::remove(drivers::redis::retired_file(file).c_str());
+  }
 }
 
 // Signing takes some milliseconds, so look() takes one host at a time.
@@ -195,8 +230,7 @@ void Enrolment::answer(const Application& application, Invitation invitation) {
   invitation.public_key = member.public_key;
   invitation.objection = admitted.ok() ? std::nullopt : std::optional{admitted.error().detail};
   if (admitted.ok() && host != config_.settings.hosts.end())
-    if (const auto plain = welcome(*host, member))
-      invitation.welcome = drivers::pki::seal(actors::json_text(*plain), member.public_key);
+    invitation.welcome = welcome(*host, member);
   redis_.command(
       {"SET", keys_.join(application.token), actors::json_text(invitation), "XX", "KEEPTTL"});
 }
@@ -235,9 +269,9 @@ Result<Unit> Enrolment::admit(const std::string& host, Member member) {
   return done;
 }
 
-// None: Redis has no user for the host yet, or no access list.
-std::optional<drivers::Welcome> Enrolment::welcome(const actors::HostConfig& host,
-                                                   const Member& member) const {
+// Sealed for the member. None: Redis has no user for the host yet, or no access list.
+std::optional<std::string> Enrolment::welcome(const actors::HostConfig& host,
+                                              const Member& member) const {
   const auto secret =
       drivers::os::read_password(drivers::redis::password_file(state_dir(), host.name));
   if (!secret.ok() || access_.revision.empty()) return std::nullopt;
@@ -249,7 +283,7 @@ std::optional<drivers::Welcome> Enrolment::welcome(const actors::HostConfig& hos
     out.sleep =
         "can sleep when nemuri has a login for its BMC. Type on the management node: nemuri "
         "init --bmc-user USER --bmc-password-file FILE";
-  return out;
+  return drivers::pki::seal(actors::json_text(out), member.public_key);
 }
 
 }  // namespace tools::daemon

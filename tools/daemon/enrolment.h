@@ -35,12 +35,13 @@ class Enrolment {
   void look();
   void follow_members();
   void follow_pool();
+  void follow_handovers();
   void renew_all();
   void publish_certificates(const std::string& host);
   void answer(const drivers::Application& application, drivers::Invitation invitation);
   reactor::Result<reactor::Unit> admit(const std::string& host, drivers::Member member);
-  std::optional<drivers::Welcome> welcome(const actors::HostConfig& host,
-                                          const drivers::Member& member) const;
+  std::optional<std::string> welcome(const actors::HostConfig& host,
+                                     const drivers::Member& member) const;
   const std::string& state_dir() const { return config_.drivers.state_dir; }
 
   const drivers::config::Loaded& config_;
@@ -50,8 +51,9 @@ class Enrolment {
   drivers::config::Members members_;
   std::vector<std::string> revoked_;
   std::filesystem::file_time_type members_changed_, revoked_changed_;
-  drivers::AccessList access_;  ///< as in Redis
-  std::set<std::string> due_;   ///< hosts that need new certificates in Redis
+  drivers::AccessList access_;                    ///< as in Redis
+  std::set<std::string> due_;                     ///< hosts that need new certificates in Redis
+  std::map<std::string, std::string> handovers_;  ///< by host: the Invitation for its old passwords
   drivers::redis::Connection redis_;
   reactor::Timer looks_, pool_looks_, renewals_;
 };

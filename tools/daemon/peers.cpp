@@ -11,6 +11,7 @@
 #include "drivers/os/private_files.h"
 #include "drivers/pki/certificate.h"
 #include "drivers/power/secret.h"
+#include "drivers/redis/access.h"
 
 namespace tools::daemon {
 
@@ -69,7 +70,8 @@ Peer Peers::with_settings(const std::string& text) const {
   Peer out = self_;
   std::string all = text;
   std::set<std::string> files = drivers::power::secret_files(config_.drivers);
-  files.insert({config_file_, config_.drivers.wake.bmc.password_file});
+  files.insert({config_file_, config_.drivers.wake.bmc.password_file,
+                config_.drivers.state_dir + drivers::redis::kCertificate});
   for (const std::string& file : files) {
     if (struct stat info{}; stat(file.c_str(), &info) == 0)
       out.settings_changed_s = std::max<std::int64_t>(out.settings_changed_s, info.st_mtime);

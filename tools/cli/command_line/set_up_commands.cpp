@@ -129,6 +129,20 @@ void add_standby(CLI::App& app, int& exit_code) {
   add.add_option("address", options->address, "IP address at which the hosts reach the standby")
       ->required();
   on_pool(add, exit_code, Needs::hosts, options, cli::add_standby);
+  CLI::App& remove = add_command(standby, kSetUp, "remove", "Removes a standby that has stopped",
+                                 "Example: nemuri standby remove 10.0.0.2\n"
+                                 "Changes conf.yaml, and restarts the controller.");
+  remove.add_option("address", options->address, "Its address in redis.listen")->required();
+  on_pool(remove, exit_code, Needs::hosts, options, cli::remove_standby);
+}
+
+void add_rotation(CLI::App& pool, int& exit_code) {
+  CLI::App& command = add_command(
+      pool, kSetUp, "rotate-secrets", "Replaces the pool's authorities, keys and passwords",
+      "Example: nemuri pool rotate-secrets\n"
+      "Restarts the controller. VMs keep running, and sleeping hosts follow when they wake.");
+  on_pool(command, exit_code, Needs::hosts,
+          [](const PoolAddress& address) { return cli::rotate_secrets(address.config); });
 }
 
 void add_dry_run(CLI::App& pool, int& exit_code) {
@@ -195,6 +209,7 @@ void add_set_up_commands(CLI::App& app, int& exit_code) {
   add_init(app, exit_code);
   add_members(*app.get_subcommand("host"), exit_code);
   add_dry_run(*app.get_subcommand("pool"), exit_code);
+  add_rotation(*app.get_subcommand("pool"), exit_code);
   add_doctor(app, exit_code);
   add_power_test(app, exit_code);
   add_redis(app, exit_code);

@@ -1,5 +1,5 @@
 // nemuri redis script and nemuri redis use: moves a pool to a Redis that outlives one machine.
-#include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <unistd.h>
 
 #include <filesystem>
@@ -29,14 +29,13 @@ using reactor::Error;
 using reactor::Result;
 using reactor::Unit;
 
-constexpr const char* kSentinelSecret = "sentinel";  // in the folder of the secrets
 constexpr int kSentinelPort = 7382;
 
 // One script for all machines. All servers have one certificate, and the password ends with its
 // digest. The servers bind to all addresses, because systemd may start them before the network.
 // Debian's packages of the servers would start a Redis without a password, whose user could read
 // the certificate's key. redis-tools has the same program, which acts by the name under which it
-// runs.
+// runs. After `nemuri pool rotate-secrets`, the script keeps only the data.
 constexpr const char* kSentinelScript = R"sh(set -eu
 umask 077
 fail() {{ echo "$(uname -n): $*" >&2; exit 1; }}
@@ -68,12 +67,15 @@ WantedBy=multi-user.target
 END
 }}
 (umask 022 && mkdir -p "$bin" "$units" "${{state%/*}}" && unit redis redis-server && unit sentinel redis-sentinel)
-if [ -e "$state/sentinel.conf" ]; then
-  case $(cat "$state/sentinel.conf") in
-    *{password}*) ;;
-    *) fail "another pool has set up $state" ;;
-  esac
-else
+has() {{ for password; do ! grep -Fqs "$password" "$state/sentinel.conf" || return 0; done; return 1; }}
+retired='{retired}'
+if ! has {password}; then
+  if [ -e "$state/sentinel.conf" ]; then
+    has $retired || fail "another pool has set up $state"
+    systemctl stop nemuri-sentinel nemuri-redis
+  elif [ -n "$retired" ] && [ "$own" = {first} ]; then
+    fail "the first machine becomes the master, so name one first that has the pool's data"
+  fi
   mkdir -p "$state" && cd "$state"
   echo '{pem}' >tls.pem
   common="port 0
@@ -121,10 +123,6 @@ systemctl enable -q --now nemuri-redis nemuri-sentinel
 echo "$(uname -n): Redis and Sentinel run on the ports 7381 and {port}, with TLS."
 )sh";
 
-std::string secret_path(const Loaded& config, const std::string& name) {
-  return config.drivers.state_dir + drivers::redis::kSecrets + "/" + name;
-}
-
 // Root runs the script, but the user `nemuri` can write the files that go into it.
 bool consists_of(std::string_view text, std::string_view signs) {
   return std::ranges::all_of(text, [&](char c) {
@@ -146,14 +144,15 @@ Result<std::string> sentinel_script(const Loaded& config,
   const std::string certificate = drivers::os::read_small_file(pem).value();
   if (!consists_of(password.value(), "") || !consists_of(certificate, "+/=- \n"))
     return Error{Errc::malformed, secret_path(config, kSentinelSecret) + " or its .pem is damaged"};
-  std::string list;
-  for (const std::string& machine : machines)
-    list += (list.empty() ? "" : " ") + machine;
+  auto retired = retired_secrets(secret_path(config, kSentinelSecret));
+  std::erase_if(retired, [](const std::string& one) { return !consists_of(one, ""); });
   const std::size_t hosts = std::max<std::size_t>(config.settings.hosts.size(), 16);
   return fmt::format(
-      kSentinelScript, fmt::arg("machines", list), fmt::arg("first", machines.front()),
-      fmt::arg("user", drivers::RedisSettings{}.user), fmt::arg("password", password.value()),
-      fmt::arg("pem", certificate), fmt::arg("port", kSentinelPort),
+      kSentinelScript, fmt::arg("machines", fmt::format("{}", fmt::join(machines, " "))),
+      fmt::arg("retired", fmt::format("{}", fmt::join(retired, " "))),
+      fmt::arg("first", machines.front()), fmt::arg("user", drivers::RedisSettings{}.user),
+      fmt::arg("password", password.value()), fmt::arg("pem", certificate),
+      fmt::arg("port", kSentinelPort),
       fmt::arg("memory", memory_limit(config.drivers.redis, hosts)));
 }
 
@@ -235,8 +234,12 @@ int print_redis_script(const RedisOptions& options) {
   sentinels.reserve(options.machines.size());
   for (const std::string& machine : options.machines)
     sentinels.push_back({machine, kSentinelPort});
-  fmt::print("{}echo 'After all three machines, type: nemuri redis use sentinel://{}/nemuri'\n",
-             script.value(), to_string(sentinels));
+  const std::string url = fmt::format("sentinel://{}/nemuri", to_string(sentinels));
+  std::fputs(script.value().c_str(), stdout);
+  if (!config->drivers.redis.url.starts_with("sentinel://"))
+    fmt::print("echo 'After all three machines, type: nemuri redis use {}'\n", url);
+  else if (config->drivers.redis.url != url)
+    fmt::print("echo 'After all three machines, set redis.url to {}, and restart nemuri.'\n", url);
   return 0;
 }
 

@@ -1,6 +1,8 @@
 // The commands that set up a pool. See commands.h.
 #pragma once
 
+#include "drivers/config/config.h"
+#include "drivers/redis/access.h"
 #include "tools/cli/commands.h"
 
 namespace tools::cli {
@@ -27,6 +29,11 @@ struct RedisOptions {
   std::vector<std::string> machines;  ///< IP addresses
   std::string url, user, password_file;
 };
+inline std::string secret_path(const drivers::config::Loaded& config, const std::string& name) {
+  return config.drivers.state_dir + drivers::redis::kSecrets + "/" + name;
+}
+/// The file with the password of `nemuri redis script`, in the folder of the secrets.
+inline constexpr const char* kSentinelSecret = "sentinel";
 int print_redis_script(const RedisOptions& options);
 int use_redis(const RedisOptions& options);
 
@@ -34,6 +41,11 @@ struct StandbyOptions {
   std::string config = kConfigFile;
   std::string address;
 };
+/// False: another controller has led the pool since this one stopped.
+bool has_newest_files(const drivers::config::Loaded& config);
 int add_standby(const StandbyOptions& options);
+int remove_standby(const StandbyOptions& options);
+
+int rotate_secrets(const std::string& config);
 
 }  // namespace tools::cli

@@ -1,4 +1,4 @@
-// nemuri standby add: prints a script that makes another machine a controller of this pool.
+// nemuri standby add and remove. The first prints a script that makes another machine a controller.
 #include <fmt/format.h>
 #include <pwd.h>
 #include <sys/stat.h>
@@ -34,7 +34,7 @@ fail() {{ echo "$(uname -n): $*" >&2; exit 1; }}
 [ "$(id -u)" = 0 ] || fail "run this script as root"
 [ -n "$(ip -o addr show to {address})" ] || fail "this machine does not have the address {address}"
 command -v nemuri >/dev/null || fail "first install the package nemuri here"
-[ ! -e {state}/secrets/redis.pem ] || [ "$(sha256sum <{state}/secrets/redis.pem)" = "{digest}  -" ] ||
+[ ! -e {state}/secrets/redis.pem ] || [ "$(tail -c {end} {state}/secrets/redis.pem | sha256sum)" = "{digest}  -" ] ||
   fail "another pool uses {state} here; stop its controller, and move that folder away"
 unit={unit}
 as_owner() {{ setpriv --reuid {owner} --regid "$(id -g {owner})" --clear-groups "$@"; }}
@@ -73,18 +73,6 @@ std::string owner_of(const std::string& folder) {
   struct stat info{};
   const passwd* user = stat(folder.c_str(), &info) == 0 ? getpwuid(info.st_uid) : nullptr;
   return user != nullptr ? user->pw_name : "nemuri";
-}
-
-// A controller that runs has the leader's files. Otherwise ours may be outdated.
-bool has_newest_files(const Loaded& config) {
-  using namespace drivers::redis;
-  if (ask(config.drivers.tail_socket(), api::GetControllers{}).ok()) return true;
-  const auto redis = endpoint_of(config.drivers, config.settings.pool);
-  const auto leader = redis.ok()
-                          ? ask_once(redis.value(), {"GET", Keys{config.settings.pool}.leader()})
-                          : redis.error();
-  const auto own = drivers::os::read_small_file(config.drivers.state_dir + "/controller-name");
-  return leader.ok() && own.ok() && leader.value().text == own.value();
 }
 
 // tar exits with 1 if a file grows while it is read.
@@ -136,6 +124,18 @@ void wake_hosts(const Loaded& config) {
 
 }  // namespace
 
+// A controller that runs has the leader's files. Otherwise ours may be outdated.
+bool has_newest_files(const Loaded& config) {
+  using namespace drivers::redis;
+  if (ask(config.drivers.tail_socket(), api::GetControllers{}).ok()) return true;
+  const auto redis = endpoint_of(config.drivers, config.settings.pool);
+  const auto leader = redis.ok()
+                          ? ask_once(redis.value(), {"GET", Keys{config.settings.pool}.leader()})
+                          : redis.error();
+  const auto own = drivers::os::read_small_file(config.drivers.state_dir + "/controller-name");
+  return leader.ok() && own.ok() && leader.value().text == own.value();
+}
+
 int add_standby(const StandbyOptions& options) {
   const auto config = load_config(options.config);
   if (!config) return kBadUsage;
@@ -154,12 +154,14 @@ int add_standby(const StandbyOptions& options) {
     if (const int code = restart_controller("standby add", options.config); code != 0) return code;
     wake_hosts(*config);
   }
+  // The pool's first certificate stays at the end of this file, whatever secrets are replaced.
+  const std::string end = pem.value().substr(pem.value().rfind("-----BEGIN ") + 1);
   const std::string file = fs::absolute(options.config).lexically_normal();
   fmt::print(kStandbyScript, fmt::arg("address", options.address),
              fmt::arg("state", actors::shell_word(config->drivers.state_dir)),
              fmt::arg("config", actors::shell_word(file)), fmt::arg("unit", unit_of(file)),
              fmt::arg("owner", actors::shell_word(owner_of(config->drivers.state_dir))),
-             fmt::arg("digest", drivers::pki::digest_of(pem.value())));
+             fmt::arg("end", end.size()), fmt::arg("digest", drivers::pki::digest_of(end)));
   const bool settings = print_archive(in_folder("/", files_of_settings(file, *config)));
   std::puts("END\n}\nstate() { cat <<END");
   if (!settings ||
@@ -167,6 +169,32 @@ int add_standby(const StandbyOptions& options) {
                                {"bmc.secret", "definitions", "energy", "hosts", "pki", "secrets"})))
     return fail("standby add", "cannot read all files");
   return std::puts("END\n}\nend") < 0 ? kFailed : 0;
+}
+
+int remove_standby(const StandbyOptions& options) {
+  const auto config = load_config(options.config);
+  if (!config) return kBadUsage;
+  const auto listed = drivers::redis::parse_url(config->drivers.redis.listen);
+  std::vector<HostPort> all = listed.ok() ? listed.value().servers : std::vector<HostPort>{};
+  if (std::erase_if(all, [&](const HostPort& one) { return one.host == options.address; }) == 0 ||
+      all.empty())
+    return fail("standby remove", "redis.listen has no standby " + options.address, kBadUsage);
+  if (const auto plane = ask(config->drivers.tail_socket(), api::GetControllers{}); plane.ok())
+    for (const api::ControllerStatus& one : plane.value().controllers)
+      if (!one.name.empty() &&
+          one.address.starts_with(to_string(HostPort{options.address, all.front().port})))
+        return fail("standby remove",
+                    "first type on " + options.address +
+                        ": systemctl disable --now nemuri. Then type this on the leader");
+  const auto written = write_settings(
+      options.config,
+      drivers::config::with_values(config->text, "redis", {{"listen", to_string(all)}}));
+  if (!written.ok()) return fail("standby remove", written.error().detail);
+  fmt::print(
+      "{} is no standby any more, but it still knows all secrets of the pool. To replace them, "
+      "type: nemuri pool rotate-secrets\n",
+      options.address);
+  return restart_controller("standby remove", options.config);
 }
 
 }  // namespace tools::cli
