@@ -139,6 +139,9 @@ set_up_hypervisor() {
   if has_storage; then keep_drivers qemu network storage secret; else keep_drivers qemu; fi
   install -m 755 "${0%/*}/lab-suspend" /run/bin/lab-suspend
   ln -sf lab-suspend /run/bin/poweroff
+  mkdir -p /etc/pki /etc/nemuri/pki
+  cp -r "${HOME_DIR%/hosts/*}/qemu-pki" /etc/pki/qemu
+  echo /etc/pki/qemu/server-cert.pem >/etc/nemuri/pki/installed
   echo 5 >/proc/sys/net/ipv4/tcp_retries2 # of this network namespace: a dead peer shows within 14 s
   echo 16384 >/proc/sys/net/ipv4/tcp_notsent_lowat # a page that a guest needs must not wait long: libvirt.md §2
 }

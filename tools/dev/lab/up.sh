@@ -68,12 +68,25 @@ make_folder() {
   IFS=, read -ra capacities <<<"$2"
   mkdir -p "$LAB" && check_owner && mkdir -p "$LAB/hosts" && : >"$LAB/.nemuri-lab" && echo $$ >"$LAB/up.pid" || return 1
   echo "$NEMURI" >"$LAB/agent-binary"
+  make_qemu_certificates >/dev/null 2>&1 || { say "openssl cannot make certificates"; return 1; }
   mkdir -p /var/lib/libvirt /var/cache/libvirt /var/log/libvirt || return 1
   for ((number = 1; number <= count; ++number)); do
     capacity=${capacities[number - 1]:-$capacity}
     make_home "h$number" "$capacity" "$3" || return 1
   done
 }
+
+# Of the same kind as those of a join (tools/daemon/authorities.cpp), so that migrations are encrypted.
+make_qemu_certificates() (
+  mkdir "$LAB/qemu-pki" && cd "$LAB/qemu-pki" || return 1
+  issue() {
+    openssl req -x509 -key "$1-key.pem" -CA ca-cert.pem -CAkey ca-key.pem -subj /CN=lab -out "$1-cert.pem" -days 365 \
+      -addext basicConstraints=CA:FALSE -addext subjectAltName=DNS:migration.nemuri.invalid -addext "keyUsage=$2"
+  }
+  openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=authority -days 365 -keyout ca-key.pem -out ca-cert.pem &&
+    openssl genrsa -out server-key.pem 2048 && cp server-key.pem client-key.pem &&
+    issue server keyEncipherment && issue client digitalSignature
+)
 
 # make_home HOST CORES MIB
 make_home() {
