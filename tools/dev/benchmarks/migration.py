@@ -1,6 +1,12 @@
 #!/usr/bin/python3
-"""migration.py: the work and the huge pages that a real guest loses when nemuri moves it at 1 Gbit/s. Needs root, and NEMURI."""
+"""migration.py: the work and the huge pages that a real guest loses when nemuri moves it at 1 Gbit/s.
+
+Before that, the CPU that a migration costs with and without encryption. Needs root, and NEMURI.
+"""
+import contextlib
 import pathlib
+import re
+import statistics
 import sys
 import time
 
@@ -39,20 +45,56 @@ class Guest:
         return (f"{moved_s:5.1f} s, {100 * (took - served / rate) / moved_s:3.0f} % of its work lost, "
                 f"{100 * self.lab.huge_mib(self.host, 'vm0') / max(huge_before, 1):3.0f} % of {huge_before} MiB in huge pages after a minute")
 
+    def cpu_s(self):
+        """What both hosts have used, the source first."""
+        def of(host):
+            text = self.lab("in", host, "sh", "-c", "cd /run/nemuri/cgroup; cat cpuacct.usage || head -n 1 cpu.stat")
+            return int(re.search(r"\d+", text)[0]) / (1e6 if "usec" in text else 1e9)
+        return [of(host) for host in sorted(self.lab.names, key=lambda host: host != self.host)]
+
+    def cost_of_move(self, controller):
+        """CPU seconds of the source and of the target for each GB, and Gbit/s."""
+        before, mark, target = self.cpu_s(), controller.tail.mark(), "h2" if self.host == "h1" else "h1"
+        controller.command("migrate", "vm0", target)
+        after = self.cpu_s()
+        first, last = (controller.tail.wait(10, mark, actor="migration", to=phase) for phase in ("copying", "complete"))
+        self.host = target
+        stats = self.lab("in", target, "virsh", "domjobinfo", "--completed", "--rawstats", "vm0")
+        gb = int(re.search(r"memory_normal_bytes: +(\d+)", stats)[1]) / 1e9
+        return [(late - early) / gb for early, late in zip(before, after)] + [8000 * gb / (last["t_ms"] - first["t_ms"])]
+
+
+@contextlib.contextmanager
+def controlled(lab, **migration):
+    controller = Controller(lab, {"migration": migration, "power": {"never_sleep": lab.names}})
+    try:
+        controller.follow().wait(60, actor="vm", name="vm0", to="running")
+        yield controller
+    finally:
+        controller.end()
+
+
+def compare_encryption(lab, guest):
+    for mode in ("auto", "postcopy"):
+        plain = None
+        for tls in (False, True):
+            with controlled(lab, mode=mode, tls=tls) as controller:
+                source, target, gbit = map(statistics.median, zip(*(guest.cost_of_move(controller) for _ in range(5))))
+            plain = plain or target
+            print(f"{mode:<9} {'encrypted' if tls else 'plain':<10} CPU for each GB: source {source:.1f} s, "
+                  f"target {target:.1f} s ({target / plain:.1f} times); {gbit:.1f} Gbit/s", flush=True)
+
 
 def main(lab):
     lab.up(2, ["--qemu-10", "--capacity", "2"])
     guest = Guest(lab)
+    compare_encryption(lab, guest)
     for host in lab.names:
         lab("slow", host, "1000")
     for mode in ("auto", "postcopy"):
-        controller = Controller(lab, {"migration": {"mode": mode}, "power": {"never_sleep": lab.names}})
-        try:
-            controller.follow().wait(60, actor="vm", name="vm0", to="running")
+        with controlled(lab, mode=mode) as controller:
             for name, hot_mib in (("all its memory", USED_MIB), ("a hot twentieth", USED_MIB // 20)):
                 print(f"{mode:<9} reads {name:<16}{guest.move(controller, hot_mib)}", flush=True)
-        finally:
-            controller.end()
 
 
 if __name__ == "__main__":
