@@ -106,7 +106,7 @@ class PowerCut(WithServers):
         pool.cut_power()
         for name, text in {"energy/2026-01-01.csv": "unix_time,name\n" + "1767225600,h1,1,2,3\n" * 40, "bmc.secret": "secret\n",
                            "hosts/h3.json": json.dumps({"address": "127.0.0.1", "migration_address": "127.0.0.1", "mac": "", "broadcast": "",
-                                                        "bmc": "", "public_key": "", "has_s3": False, "migration_tls": False}),
+                                                        "bmc": "", "public_key": "", "has_s3": False, "qemu_key": ""}),
                            f"definitions/{VM}": '{"host":"h1","name":"a","runs":true,"autostart":false}\n'
                                                 f"<domain><name>a</name><uuid>{VM}</uuid></domain>\n"}.items():
             (pool.state / name).parent.mkdir(mode=0o700, exist_ok=True)

@@ -3,6 +3,7 @@
 
 The hosts are folders, and their system programs only record their calls. tests/package has real ones.
 """
+import glob
 import itertools
 import json
 import os
@@ -23,7 +24,8 @@ PROGRAMS = {
     "ethtool": 'echo "ethtool $*" >>$NEMURI_ROOT/calls; [ "$1" != eno1 ] || echo "Supports Wake-on: pumbg"',
     "ip": 'case "$*" in *route*) echo "x dev br0 src $ADDRESS uid 0";; *"to $ADDRESS") echo "3: br0 inet $ADDRESS/22 scope global";; esac',
     "ipmitool": 'echo "IP Address Source : DHCP"; echo "IP Address              : 127.0.9.9"',
-    "virsh": '[ "$1" != --version ] || echo ${LIBVIRT:-11.3.0}',
+    "virsh": "",
+    "nft": 'case $2 in -) cat;; *) cat "$2";; esac >$NEMURI_ROOT/firewall',
     "uname": "echo $NAME.example.org",
     "sysctl": "",
 }
@@ -62,6 +64,12 @@ class Host:
     def type(self, line):
         return run("sh", "-c", line, env=self.env)
 
+    def renew(self):
+        return self.type("nemuri-agent --config $NEMURI_ROOT/etc/nemuri/agent.ini --renew")
+
+    def admits(self, address):
+        return f" saddr {address} accept" in read(f"{self.root}/firewall")
+
     def has(self, path):
         return os.path.exists(self.root + path)
 
@@ -76,11 +84,17 @@ class Setup(unittest.TestCase):
         write(self.config, f'state_dir: {self.state}\nweb: {{listen: ""}}\ndry_run: true\nredis: {{listen: "127.0.0.1:{port}"}}\n')
         write(f"{self.folder}/bmc", "secret\n")
         self.succeeds(self.nemuri("init", "--bmc-user", "admin", "--bmc-password-file", f"{self.folder}/bmc"))
-        controller = subprocess.Popen([NEMURI, "run", "--config", self.config], stderr=subprocess.DEVNULL)
-        self.addCleanup(controller.wait, 60)
-        self.addCleanup(controller.send_signal, signal.SIGTERM)
-        self.until(lambda: self.hosts() == [])
+        self.start()
+        self.addCleanup(self.stop)
         self.host = Host(self.folder, "srv2", "127.0.1.2")
+
+    def start(self):
+        self.controller = subprocess.Popen([NEMURI, "run", "--config", self.config], stderr=subprocess.DEVNULL)
+        self.until(lambda: self.hosts() is not None)
+
+    def stop(self):
+        self.controller.terminate()
+        self.controller.wait(60)
 
     def nemuri(self, *words):
         return run(NEMURI, *words, "--config", self.config)
@@ -121,13 +135,12 @@ class Setup(unittest.TestCase):
         self.until(lambda: self.hosts() == ["srv2"])
 
         member = json.loads(read(f"{self.state}/hosts/srv2.json"))
-        self.assertEqual([member[key] for key in ("mac", "broadcast", "bmc", "migration_tls")],
-                         ["52:54:00:00:00:02", "127.0.3.255", "127.0.9.9", False])
+        self.assertEqual([member[key] for key in ("mac", "broadcast", "bmc")],
+                         ["52:54:00:00:00:02", "127.0.3.255", "127.0.9.9"])
         self.assertIn("ethtool -s eno1 wol g", read(f"{self.host.root}/calls"))
         self.assertIn("wake-device = eno1", read(f"{self.host.root}/etc/nemuri/agent.ini"))
         self.succeeds(run("openssl", "verify", "-CAfile", f"{self.state}/pki/cacert.pem", "-verify_ip", "127.0.1.2",
                           "-purpose", "sslserver", f"{self.host.root}/etc/pki/libvirt/servercert.pem"))
-        self.assertIn("not encrypted to and from: srv2", self.nemuri("doctor", "--limit", "1s").stdout)
 
         settings = read(self.config)
         write(self.config, settings + "rules: [{vms: [db], hosts: [srv2]}]\n")
@@ -188,53 +201,112 @@ class Setup(unittest.TestCase):
         line = self.line("srv2")
         key = self.succeeds(run("openssl", "x509", "-noout", "-pubkey", "-in", f"{self.state}/pki/clientcert.pem"))
         member = {"address": "127.0.1.9", "migration_address": "127.0.1.9", "mac": "", "broadcast": "", "bmc": "",
-                  "public_key": key, "has_s3": False, "migration_tls": False}
+                  "public_key": key, "has_s3": False, "qemu_key": ""}
         application = {"token": line.split()[1].split("/")[2], "member": member, "signature": "3006020101020101"}
         self.assertEqual(self.as_newcomer(line, "SET", "application", json.dumps(application)), "OK\n")
         self.until(lambda: self.as_controller("EXISTS", "application") == "0\n")
         self.succeeds(self.host.type(line))
 
-    def test_other_certificates_stay_and_a_new_libvirt_encrypts_migrations(self):
+    def test_other_certificates_stay_and_so_do_their_clients(self):
         write(f"{self.host.root}/etc/pki/libvirt/servercert.pem", "theirs")
-        new = Host(self.folder, "other-name", "127.0.1.3", LIBVIRT="12.9.0")
         self.assertIn("its own certificates", self.succeeds(self.host.type(self.line("srv2"))))
-        self.succeeds(new.type(self.line("srv3", "--address", "127.0.1.3")))
-        self.assertTrue(new.has("/etc/pki/qemu/server-key.pem"))
-        self.assertIn("migrate_tls_priority", read(f"{new.root}/etc/libvirt/qemu.conf"))
-        self.assertIn("not encrypted to and from: srv2\n", self.nemuri("doctor", "--limit", "1s").stdout)
+        self.assertNotIn("16514", read(f"{self.host.root}/firewall"))
+        self.assertTrue(self.host.has("/etc/pki/qemu/server-key.pem"))
         self.succeeds(self.host.type("nemuri-agent --leave"))
         self.assertEqual(read(f"{self.host.root}/etc/pki/libvirt/servercert.pem"), "theirs")
 
     def test_an_expired_certificate_is_renewed_or_else_switched_off(self):
         self.succeeds(self.host.type(self.line("srv2")))
-        own, renew = f"{self.host.root}/etc/nemuri", "nemuri-agent --config $NEMURI_ROOT/etc/nemuri/agent.ini --renew"
+        own = f"{self.host.root}/etc/nemuri"
 
         def expire():
             self.succeeds(run("openssl", "x509", "-in", f"{own}/pki/cert.pem", "-key", f"{own}/pki/key.pem", "-days", "0",
                               "-out", f"{own}/pki/cert.pem"))
             time.sleep(1.1)
 
-        self.assertEqual(self.succeeds(self.host.type(renew)), "")
+        calls = read(f"{self.host.root}/calls")
+        self.assertEqual(self.succeeds(self.host.renew()), "")
+        self.assertNotIn("start", read(f"{self.host.root}/calls").removeprefix(calls))
         expire()
-        self.assertIn("has a certificate", self.succeeds(self.host.type(renew)))
+        self.succeeds(self.host.renew())
         self.succeeds(run("openssl", "x509", "-checkend", "30000000", "-in", f"{self.host.root}/etc/pki/libvirt/clientcert.pem"))
         expire()
         self.succeeds(self.nemuri("host", "remove", "srv2"))
-        self.fails(self.host.type(renew), "has expired, and cannot be renewed")
+        self.fails(self.host.renew(), "have expired, and cannot be renewed")
         self.assertIn("disable -q libvirtd-tls.socket", read(f"{self.host.root}/calls"))
 
+    def joined(self, name, address):
+        host = Host(self.folder, name, address)
+        self.succeeds(host.type(self.line(name)))
+        return host
+
+    def judges(self, judge, host):
+        """What the libvirt and the QEMU of `judge`, and then the controller, say about the certificates of `host`."""
+        pki, shown = f"{judge.root}/etc/pki", f"{host.root}/etc/pki"
+        return [run("openssl", "verify", "-crl_check", "-CAfile", authority, "-CRLfile", revoked, certificate).returncode == 0
+                for authority, revoked, certificate in (
+                    (f"{pki}/CA/cacert.pem", f"{pki}/CA/cacrl.pem", f"{shown}/libvirt/clientcert.pem"),
+                    (f"{pki}/qemu/ca-cert.pem", f"{pki}/qemu/ca-crl.pem", f"{shown}/qemu/server-cert.pem"),
+                    (f"{self.state}/pki/cacert.pem", f"{self.state}/pki/cacrl.pem", f"{shown}/libvirt/servercert.pem"))]
+
     def test_a_removed_host_is_locked_out(self):
-        other = Host(self.folder, "srv3", "127.0.1.3")
-        for host, name in ((self.host, "srv2"), (other, "srv3")):
-            self.succeeds(host.type(self.line(name)))
+        removed, other = self.joined("srv2", "127.0.1.2"), self.joined("srv3", "127.0.1.3")
         self.assertEqual(json.loads(read(f"{self.state}/hosts/srv3.json"))["bmc"], "")  # srv2 has this address
+        self.assertEqual(self.judges(other, removed), [True] * 3)
         self.succeeds(self.nemuri("host", "remove", "srv2"))
-        self.until(lambda: other.type("nemuri-agent --config $NEMURI_ROOT/etc/nemuri/agent.ini --renew").stdout)
-        verify = ("openssl", "verify", "-crl_check", "-CAfile", f"{self.state}/pki/cacert.pem", "-CRLfile",
-                  f"{other.root}/etc/pki/CA/cacrl.pem")
-        self.succeeds(run(*verify, f"{other.root}/etc/nemuri/pki/cert.pem"))
-        self.fails(run(*verify, f"{self.host.root}/etc/nemuri/pki/cert.pem"), "revoked")
-        self.fails(self.host.type(self.line("srv2")), "it was removed")
+        self.until(lambda: other.renew() and not other.admits("127.0.1.2"))
+        for judge in (other, self.joined("srv4", "127.0.1.4")):
+            self.assertEqual(self.judges(judge, removed), [False] * 3)
+            self.assertEqual(self.judges(judge, other), [True] * 3)
+        self.fails(removed.type(self.line("srv2")), "it was removed")
+
+    def test_force_locks_out_a_host_that_must_stay_in_the_pool(self):
+        hostile, other = self.joined("srv2", "127.0.1.2"), self.joined("srv3", "127.0.1.3")
+        write(self.config, read(self.config) + "rules: [{vms: [db], hosts: [srv2]}]\n")
+        self.fails(self.nemuri("host", "remove", "srv2"), "--force")
+        self.assertIn("srv2 is locked out", self.nemuri("host", "remove", "srv2", "--force").stderr)
+        self.until(lambda: other.renew() and not other.admits("127.0.1.2"))
+        self.assertEqual((self.judges(other, hostile), self.hosts()), ([False] * 3, ["srv2", "srv3"]))
+        self.fails(hostile.renew(), "does not know this machine")
+
+    def test_the_firewall_follows_the_pool_and_its_setting(self):
+        first = self.joined("srv2", "127.0.1.2")
+        self.assertTrue(self.joined("srv3", "127.0.1.3").admits("127.0.1.2"))
+        settings = read(self.config)
+        write(self.config, settings + "firewall: {allow: [backup]}\n")
+        self.fails(self.nemuri("run", "--check"), "is not an IP address")
+        write(self.config, settings + 'firewall: {allow: [192.0.2.0/24, "2001:db8::1"]}\n')
+        self.controller.send_signal(signal.SIGHUP)
+        self.until(lambda: first.renew() and all(map(first.admits, ("127.0.1.3", "192.0.2.0/24", "2001:db8::1"))))
+        self.assertNotIn("127.0.1.3", read(f"{first.root}/etc/nemuri/pki/firewall.nft"))  # a boot does not open the ports
+
+    def test_a_renewal_without_controller_fails_aloud(self):
+        host = self.joined("srv2", "127.0.1.2")
+        self.stop()
+        self.fails(host.renew(), "cannot update the firewall")
+
+    def test_all_secrets_are_replaced_even_twice_while_a_host_sleeps(self):
+        def secrets():
+            return {read(path) for folder in ("secrets", "pki") for path in glob.glob(f"{self.state}/{folder}/*")
+                    if not path.endswith("+retired")}
+
+        awake, asleep = self.joined("srv2", "127.0.1.2"), self.joined("srv3", "127.0.1.3")
+        thief = Host(self.folder, "srv3", "127.0.1.9")
+        self.fails(self.nemuri("pool", "rotate-secrets"), "first stop the controller")
+        for _ in range(2):
+            old = secrets()
+            self.stop()
+            self.succeeds(self.nemuri("pool", "rotate-secrets"))
+            self.start()
+            self.until(lambda: "new secrets" in awake.renew().stdout)
+            self.assertEqual(old & secrets(), set())
+        self.assertEqual(self.judges(awake, asleep), [False] * 3)
+        shutil.copytree(f"{asleep.root}/etc", f"{thief.root}/etc", dirs_exist_ok=True)
+        shutil.copy(f"{awake.root}/etc/nemuri/pki/key.pem", f"{thief.root}/etc/nemuri/pki")  # it has the password, but not the key
+        self.fails(thief.renew(), "does not know this machine")
+        self.assertIn("new secrets", self.succeeds(asleep.renew()))
+        self.assertEqual(self.judges(awake, asleep) + self.judges(asleep, awake), [True] * 6)
+        self.assertEqual(self.succeeds(asleep.renew()), "")
 
     def test_init_and_dry_run_keep_what_exists(self):
         authority = read(f"{self.state}/pki/cacert.pem")

@@ -98,7 +98,7 @@ class Standby(WithServers):
         a, _ = self.two_controllers()
         os.mkdir(f"{self.folder}/a/hosts", 0o700)
         member = {"address": "127.0.1.2", "migration_address": "127.0.1.2", "mac": "", "broadcast": "", "bmc": "",
-                  "public_key": "", "has_s3": False, "migration_tls": False}
+                  "public_key": "", "has_s3": False, "qemu_key": ""}
         pathlib.Path(self.folder, "a/hosts/h2.json").write_text(json.dumps(member))
         self.until(lambda: os.path.exists(f"{self.folder}/b/secrets/agent-h2"))
         self.all_reach_both("h2")

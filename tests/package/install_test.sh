@@ -158,15 +158,19 @@ be_different() {
   on_all 'cat /proc/sys/kernel/random/uuid >/run/machine
     echo "host_uuid = \"$(cat /run/machine)\"" >>/etc/libvirt/libvirtd.conf
     echo "cgroup_controllers = []" >>/etc/libvirt/qemu.conf
-    echo "migrate_tls_priority = \"NORMAL\"" >>/etc/libvirt/qemu.conf # so that an old libvirt encrypts, too
     systemctl restart libvirtd'
 }
 
+# Its kernel is a Multiboot header, and code that fills 40 MiB with the word MARK.
 start_vm() {
+  python3 -c 'import struct, sys
+header = struct.pack("<8I", 0x1BADB002, 1 << 16, -(0x1BADB002 + (1 << 16)) % 2**32, 1 << 20, 1 << 20, 0, 0, (1 << 20) + 32)
+sys.stdout.buffer.write((header + struct.pack("<BIBIB4s", 0xBF, 2 << 20, 0xB9, 10 << 20, 0xB8, b"MARK") + bytes.fromhex("fcf3abf4ebfd")).ljust(8192))' |
+    tee "$SCRATCH"/srv{1,2,3}/srv/kernel >/dev/null
   cat >"$SCRATCH/srv2/root/vm.xml" <<'XML'
 <domain type="qemu">
   <name>vm1</name><memory unit="MiB">64</memory>
-  <os><type arch="x86_64">hvm</type></os>
+  <os><type arch="x86_64">hvm</type><kernel>/srv/kernel</kernel></os>
 </domain>
 XML
   on srv2 'virsh create /root/vm.xml'
@@ -184,7 +188,7 @@ adapt_agents() {
 cgroup = /var/cgroup
 suspend-command = /usr/local/bin/suspend" >>/etc/nemuri/agent.ini' &&
     # They have no clock that could wake them, and see the terminals of this machine.
-    on srv1 'printf "power:\n  max_sleep: 0s\n  manual_grace: 0s\nhold:\n  manual: 0s\n" >>/etc/nemuri/conf.yaml'
+    on srv1 'printf "power:\n  max_sleep: 0s\n  manual_grace: 0s\nhold:\n  manual: 0s\nmigration:\n  postcopy_bandwidth: 4MiB/s\n" >>/etc/nemuri/conf.yaml'
 }
 password_of_root() {
   on srv1 'echo secret | install -m 600 /dev/stdin /tmp/secret
@@ -196,7 +200,7 @@ password_of_root() {
 # Somebody who knows the pool's authority, but has a certificate of another one, or none.
 stranger_is_refused() {
   on srv2 'virsh -c qemu+tls://10.0.0.3/system list
-    mkdir /tmp/pki; cd /tmp/pki; cp /etc/pki/CA/cacert.pem .
+    mkdir -p /tmp/pki; cd /tmp/pki; cp /etc/pki/CA/cacert.pem .
     openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=srv2 -keyout clientkey.pem -out clientcert.pem
     if virsh -c "qemu+tls://10.0.0.3/system?pkipath=/tmp/pki&no_sanity=1" list || virsh -c qemu+tcp://10.0.0.3/system list; then exit 1; fi
     greeting() { timeout 3 openssl s_client -quiet -connect 10.0.0.3:16514 "$@" </dev/null | od -An -tx1; }
@@ -211,7 +215,7 @@ stand_in_for_sleep() {
   ip netns exec "$SWITCH" "$HERE/sleep_stand_in.py" "srv2=${INIT[srv2]}" "srv3=${INIT[srv3]}" &
   POWER=$!
 }
-# Writes the packets of migrations to srv1 into a file. Without TLS, QEMU's stream begins with QEVM.
+# Writes the packets of migrations to srv1 into a file.
 watch_migrations() {
   ip netns exec "$SWITCH" python3 -c 'import socket, sys
 port = socket.socket(socket.AF_PACKET, socket.SOCK_RAW, socket.htons(3))
@@ -221,7 +225,36 @@ while packet := port.recv(70000):
         sys.stdout.buffer.write(packet)' >"$SCRATCH/packets" &
   WATCHER=$!
 }
-was_encrypted() { [ "$(stat -c %s "$SCRATCH/packets")" -gt 100000 ] && ! grep -qaE 'QEVM|SeaBIOS' "$SCRATCH/packets"; }
+# Only TLS 1.2 shows the certificates, and it is safe from QEMU's crash.
+was_encrypted() {
+  [ "$(stat -c %s "$SCRATCH/packets")" -gt 20000000 ] && grep -qa migration.nemuri.invalid "$SCRATCH/packets" &&
+    grep -qa 'qemu-nemuri default' "$SCRATCH/packets" && ! grep -qaE 'QEVM|MARKMARK' "$SCRATCH/packets"
+}
+has_marks() { on srv1 'virsh dump vm1 /tmp/memory --memory-only; grep -qa MARKMARK /tmp/memory; rm /tmp/memory'; }
+told() { on srv1 'timeout 2 nemuri tail --since 10m || true' | grep -E "$1"; }
+cut_postcopy() {
+  on srv2 'virsh --version' | grep -E '^11\.[23]\.' && return # nemuri uses no postcopy there
+  soon on srv1 'virsh domstate vm1 --reason | grep "running (post-copy)"' && sleep 2 &&
+    ip netns exec "$(network_of srv2)" ss -K 'dport >= 49152 and dport <= 49215' && soon told 'recovering'
+}
+
+# The switch has the address 10.0.0.254, and is in no pool.
+stranger_reaches() { ip netns exec "$SWITCH" timeout 5 bash -c "exec 3<>/dev/tcp/$1/$2"; }
+# QEMU listens on one address, and GlusterFS on all.
+only_qemus_ports_are_closed() {
+  ip netns exec "$(network_of srv2)" python3 -c 'import socket, subprocess, sys
+with socket.create_server(("10.0.0.2", 49200)), socket.create_server(("", 49201)):
+    reached = [subprocess.run(["ip", "netns", "exec", network, "bash", "-c", f"exec 3<>/dev/tcp/10.0.0.2/{port}"]).returncode == 0
+               for network in sys.argv[1:] for port in (49200, 49201)]
+assert reached == [False, True, True, True], reached' "$SWITCH" "$(network_of srv3)"
+}
+allow_stranger() {
+  on srv1 'echo "firewall: {allow: [10.0.0.254]}" >>/etc/nemuri/conf.yaml; systemctl reload nemuri' && soon stranger_reaches 10.0.0.2 16514 &&
+    on srv1 'sed -i /^firewall/d /etc/nemuri/conf.yaml; systemctl reload nemuri' && soon eval '! stranger_reaches 10.0.0.2 16514'
+}
+admits() { ip netns exec "$(network_of "$1")" nsenter -t "${INIT[$1]}" -m nft list chain inet nemuri hosts | grep -F "$2"; }
+has_client() { on srv1 'virt-admin -q client-list libvirtd | while read -r id _; do virt-admin client-info libvirtd $id; done' 2>&1 | grep "CN=$1"; }
+has_new_secrets() { cmp "$SCRATCH/$1/etc/pki/CA/cacert.pem" "$SCRATCH/srv1/var/lib/nemuri/pki/cacert.pem" && shows "^$1 .* awake "; }
 
 # srv3 becomes a server without S3. It has a VM that is marked for autostart, and that its owner has stopped.
 make_server() {
@@ -250,6 +283,15 @@ type_standby_page() (
   set -o pipefail
   eval "$(awk '/^```/ { inside = !inside; next } inside { print $0 " || exit 1" }' "$REPO/docs/standby.md")"
 )
+rotate_with_redis() {
+  local name
+  soon shows '^pool default: leading' && on srv1 'cp /var/lib/nemuri/secrets/sentinel /root/old; nemuri pool rotate-secrets' || return 1
+  for name in "${MACHINES[@]}"; do
+    on srv1 'nemuri redis script 10.0.0.1 10.0.0.2 10.0.0.3' >"$SCRATCH/$name/root/script" && on "$name" 'sh /root/script' || return 1
+  done
+  for name in "${MACHINES[@]}"; do soon has_new_secrets "$name" || return 1; done
+  on srv1 'for port in 7381 7382; do redis-cli --tls --insecure -p $port --user nemuri-controller --pass "$(cat /root/old)" ping 2>&1 | grep WRONGPASS; done'
+}
 standby_shows() { on srv2 'nemuri status --wide' | grep -E "$1"; }
 
 check "two versions of the packages" make_packages
@@ -270,7 +312,11 @@ check "a line on the wrong host is refused" refuses srv3 "$(line_of srv2)" "this
 for host in "${MACHINES[@]}"; do check "quick start: $host joins" on "$host" "$(line_of "$host")"; done
 check "a line works once" refuses srv2 "$(line_of srv2)" "used before"
 check "the VM has survived the join" on srv2 'virsh domstate vm1 | grep running'
-check "libvirt refuses a client without the pool's certificate" stranger_is_refused
+check "libvirt refuses a client without the pool's certificate" soon stranger_is_refused
+check "a stranger does not reach libvirt" eval '! stranger_reaches 10.0.0.2 16514'
+check "nor QEMU, but other services" soon only_qemus_ports_are_closed
+check "firewall.allow admits it" allow_stranger
+check "the table survives a start of nftables.service" eval "on srv2 'systemctl start nftables' && soon admits srv2 10.0.0.3"
 check "run --check names a password that it cannot read" password_of_root
 check "a second join keeps these settings" on srv1 'nemuri host add srv1 | sh; grep suspend-command /etc/nemuri/agent.ini'
 check "each unit has a sandbox" on srv1 'for unit in nemuri nemuri-{agent,renew,autostart}; do systemd-analyze security --threshold=40 $unit.service; done'
@@ -286,9 +332,18 @@ check "quick start: doctor and energy" soon type_block 3
 stand_in_for_sleep
 watch_migrations
 check "quick start: let nemuri act" type_block 4
-check "the VM moves to srv1" soon shows '^vm1 +srv1 '
+check "its postcopy is cut, and resumes" cut_postcopy
+check "the VM moves to srv1" soon shows '^vm1 +srv1 +running'
 check "its memory was encrypted" was_encrypted
 for host in srv2 srv3; do check "$host sleeps" soon shows "^$host .* asleep "; done
+check "a sleeping host admits no other host" eval '! admits srv2 10.0.0.3'
+check "all secrets are replaced" on srv1 'nemuri pool rotate-secrets'
+check "srv1 has them" soon has_new_secrets srv1
+check "srv2 still sleeps" shows "^srv2 .* asleep "
+check "a migration wakes it, and uses them" eval "on srv1 'nemuri migrate vm1 srv2' && has_new_secrets srv2"
+check "the VM returns with its memory" eval "soon shows '^vm1 +srv1 +running' && has_marks"
+check "the old password of srv2 is gone" eval "! ls $SCRATCH/srv1/var/lib/nemuri/secrets/agent-srv2+*"
+check "srv2 sleeps again" soon shows "^srv2 .* asleep "
 VM=$(vm_pid)
 OLD=$(version)
 check "upgrade" on srv1 'apt-get install -y /root/second/*.deb'
@@ -308,10 +363,14 @@ check "it boots, and libvirt starts no VM" eval 'power_on srv3 && on srv3 "virsh
 check "its agent starts" on srv3 'cat /proc/sys/kernel/random/uuid >/run/machine; systemctl restart nemuri-agent'
 check "nemuri starts the VM" soon shows '^vm2 +srv3 +(unknown|running) '
 check "a host with a VM is not removed" refuses srv1 'nemuri host remove srv3' "has VMs"
-check "srv3 is removed" eval "on srv3 'virsh destroy vm2; virsh undefine vm2' && on srv1 'sed -i /^hosts:/d /etc/nemuri/conf.yaml' && soon on srv1 'nemuri host remove srv3'"
-check "srv1 then refuses its certificate" soon eval "on srv1 'systemctl start nemuri-renew' && ! on srv3 'virsh -c qemu+tls://10.0.0.1/system list'"
+check "srv3 has a connection to srv1" eval "on srv3 'systemd-run virsh -c qemu+tls://10.0.0.1/system event --all --loop' && soon has_client srv3"
+check "--force locks it out" on srv1 'nemuri host remove --force srv3'
+check "its connection is closed" soon eval '! has_client srv3'
+check "the controller does not talk with it" soon eval "! on srv3 'ss -Htn state established sport = 16514 | grep .'"
+check "srv1 refuses its certificate" eval "on srv1 'nft delete table inet nemuri' && ! on srv3 'virsh -c qemu+tls://10.0.0.1/system list'"
 check "but not its own" on srv1 'virsh -c qemu+tls://10.0.0.1/system list'
-check "srv3 leaves" on srv3 'nemuri-agent --leave; virsh list; ! ss -ltn | grep :16514'
+check "srv3 is removed" eval "on srv1 'sed -i /^hosts:/d /etc/nemuri/conf.yaml; nemuri recover --yes --host-is-off srv3' && soon on srv1 'nemuri host remove srv3'"
+check "srv3 leaves" on srv3 'virsh destroy vm2; virsh undefine vm2; nemuri-agent --leave; virsh list; test -z "$(ss -ltn | grep :16514; nft list tables | grep nemuri)"'
 check "no removal while a fault in conf.yaml keeps hosts asleep" on srv1 'echo "typo: 1" >>/etc/nemuri/conf.yaml
   dpkg -r nemuri 2>&1 | grep "cannot wake"; sed -i /^typo/d /etc/nemuri/conf.yaml'
 check "the controller still runs" soon shows "^srv2 .* asleep "
@@ -333,6 +392,11 @@ check "Redis has its own user" on_all 'user=$(stat -c %u "/proc/$(systemctl show
 check "both servers start again with their data" on srv3 'systemctl restart nemuri-redis nemuri-sentinel'
 check "the standby is ready again" soon shows '^standby srv2 .*, ready'
 check "srv3 never sleeps, because of its Redis" soon on srv1 'nemuri status --power | grep "^srv3 .*redis-sentinel"'
+check "no secret is replaced beside a standby" refuses srv1 'nemuri pool rotate-secrets' 'first stop nemuri on the standby'
+check "the standby is removed" eval "on srv2 'systemctl disable --now nemuri' && soon on srv1 'nemuri standby remove 10.0.0.2 | grep rotate-secrets'"
+check "all secrets are replaced, with those of Redis" rotate_with_redis
+check "the standby returns" eval "on srv1 'nemuri standby add 10.0.0.2' | nsenter -t ${INIT[srv2]} -a env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin sh"
+check "and is ready" soon shows '^standby srv2 .*, ready'
 check "a second pool has its own unit" on srv1 'nemuri init --config /etc/nemuri/lab.yaml; systemctl is-active nemuri@lab nemuri
   nemuri status --config /etc/nemuri/lab.yaml | grep "^pool lab"'
 kill -KILL "${INIT[srv1]}"
