@@ -22,8 +22,9 @@ namespace {
 constexpr std::int64_t kResumes = 8'005'000;  // first libvirt with VIR_MIGRATE_POSTCOPY_RESUME
 // In these versions, each resume crashes the target's libvirtd (libvirt.md §2).
 constexpr std::int64_t kResumeCrashes = 11'002'000, kResumeRepaired = 11'004'000;
-constexpr std::int64_t kEmulatedPrecopy = 10'000'000;      // QEMU 7.2 loses writes without KVM
-constexpr std::int64_t kQemuRecovers = 3'000'000;          // first version with migrate-recover
+constexpr std::int64_t kEmulatedPrecopy = 10'000'000;  // QEMU 7.2 loses writes without KVM
+constexpr std::int64_t kQemuRecovers = 3'000'000;      // first version with migrate-recover
+constexpr std::int64_t kLibvirtGivesDevice = 10'001'000, kQemuUsesDevice = 8'000'000;
 constexpr std::int64_t kStreamsWithPostcopy = 10'001'000;  // 7.2 accepts this pair, and may crash
 constexpr std::int64_t kMinor = 1'000;  // libvirt's version numbers: 8.5.0 is 8005000
 constexpr Kib kUsualHugePage{2'048};
@@ -254,6 +255,10 @@ void userfaultfd(const Move& move, Report& report) {
     return report.add(precopy, Check::userfaultfd, "run a kernel with CONFIG_USERFAULTFD",
                       "the kernel of {} has no userfaultfd, which postcopy needs", host);
   if (facts->userfaultfd == ports::Userfaultfd::everybody || facts->qemu_user == "root") return;
+  if (const auto* has = move.target.capabilities;
+      facts->userfaultfd == ports::Userfaultfd::device && has &&
+      has->libvirt_version >= kLibvirtGivesDevice && has->qemu_version >= kQemuUsesDevice)
+    return;
   report.add(precopy, Check::userfaultfd,
              "set vm.unprivileged_userfaultfd=1 there, in /etc/sysctl.d",
              "on {} only root may use userfaultfd, which postcopy needs", host);

@@ -180,10 +180,11 @@ struct Inspection {
   }
 };
 
-/// Who may use userfaultfd. A postcopy's target needs it.
-enum class Userfaultfd { none, root, everybody };
+/// Who may use userfaultfd. A postcopy's target needs it. `device`: root, and a QEMU to which
+/// libvirt gives /dev/userfaultfd.
+enum class Userfaultfd { none, root, device, everybody };
 constexpr auto names(Userfaultfd) {
-  return std::array{"none"sv, "root"sv, "everybody"sv};
+  return std::array{"none"sv, "root"sv, "device"sv, "everybody"sv};
 }
 
 enum class ClockState { unknown, free_running, synchronized };

@@ -251,6 +251,15 @@ TEST_CASE("preflight: its own definition at the target: libvirt renews it") {
   CHECK(examine(pair.move()).empty());
 }
 
+TEST_CASE("preflight: /dev/userfaultfd will do with libvirt 10.1 and QEMU 8.0") {
+  Pair pair;
+  facts(pair).userfaultfd = Userfaultfd::device;
+  pair.source.qemu_version = pair.target.qemu_version = 8'000'000;
+  CHECK(why_precopy(pair.move()));
+  pair.source.libvirt_version = pair.target.libvirt_version = 10'001'000;
+  CHECK_FALSE(why_precopy(pair.move()));
+}
+
 TEST_CASE("preflight: QEMU runs as root: root's userfaultfd will do") {
   Pair pair;
   facts(pair).userfaultfd = Userfaultfd::root;

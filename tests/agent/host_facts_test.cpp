@@ -41,6 +41,14 @@ TEST_CASE("host facts: an empty qemu.conf: libvirt's own ports, user not known")
   CHECK(facts == HostFacts{});
 }
 
+TEST_CASE("host facts: with a list of its own devices, QEMU may not get /dev/userfaultfd") {
+  HostFacts facts{.userfaultfd = Userfaultfd::device, .qemu_user = {}, .address_here = {}};
+  read_qemu_conf("#namespaces = []", facts);
+  CHECK(facts.userfaultfd == Userfaultfd::device);
+  read_qemu_conf("cgroup_device_acl = [\n", facts);
+  CHECK(facts.userfaultfd == Userfaultfd::root);
+}
+
 TEST_CASE("host facts: migration address: here, elsewhere, a name, none") {
   AgentSettings settings;
   settings.migration_address = "127.0.0.1";

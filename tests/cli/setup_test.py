@@ -24,7 +24,7 @@ PROGRAMS = {
     "ethtool": 'echo "ethtool $*" >>$NEMURI_ROOT/calls; [ "$1" != eno1 ] || echo "Supports Wake-on: pumbg"',
     "ip": 'case "$*" in *route*) echo "x dev br0 src $ADDRESS uid 0";; *"to $ADDRESS") echo "3: br0 inet $ADDRESS/22 scope global";; esac',
     "ipmitool": 'echo "IP Address Source : DHCP"; echo "IP Address              : 127.0.9.9"',
-    "virsh": "",
+    "virsh": '[ "$1" != --version ] || echo ${LIBVIRT:-9.0.0}',
     "nft": 'case $2 in -) cat;; *) cat "$2";; esac >$NEMURI_ROOT/firewall',
     "uname": "echo $NAME.example.org",
     "sysctl": "",
@@ -214,6 +214,13 @@ class Setup(unittest.TestCase):
         self.assertTrue(self.host.has("/etc/pki/qemu/server-key.pem"))
         self.succeeds(self.host.type("nemuri-agent --leave"))
         self.assertEqual(read(f"{self.host.root}/etc/pki/libvirt/servercert.pem"), "theirs")
+
+    def test_all_users_get_userfaultfd_only_with_an_old_libvirt(self):
+        for version, opens in (("9.0.0", True), ("11.3.0", False)):
+            write(f"{self.host.root}/dev/userfaultfd", "")
+            self.host.env["LIBVIRT"] = version
+            self.succeeds(self.host.type(self.line("srv2")))
+            self.assertEqual(self.host.has("/etc/sysctl.d/50-nemuri-postcopy.conf"), opens)
 
     def test_an_expired_certificate_is_renewed_or_else_switched_off(self):
         self.succeeds(self.host.type(self.line("srv2")))

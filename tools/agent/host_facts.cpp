@@ -104,7 +104,9 @@ Userfaultfd userfaultfd(const AgentSettings& settings) {
   if (fd < 0 && errno == ENOSYS) return Userfaultfd::none;
   if (fd >= 0) close(static_cast<int>(fd));
   const auto allowed = read_number(settings.proc + "/sys/vm/unprivileged_userfaultfd");
-  return allowed.value_or(0) == 1 ? Userfaultfd::everybody : Userfaultfd::root;
+  if (allowed == 1) return Userfaultfd::everybody;
+  return read_file(settings.sys + "/class/misc/userfaultfd/dev") ? Userfaultfd::device
+                                                                 : Userfaultfd::root;
 }
 
 ClockState clock_state() {
@@ -195,6 +197,9 @@ void read_qemu_conf(std::string_view text, HostFacts& facts) {
   read_pairs(text, [&](std::string_view key, std::string_view value) {
     const auto port = actors::to_number(value);
     if (key == "user") facts.qemu_user = value;
+    if ((key == "namespaces" || key == "cgroup_device_acl") &&
+        facts.userfaultfd == Userfaultfd::device)
+      facts.userfaultfd = Userfaultfd::root;  // libvirt may then withhold the device
     if (key == "migration_port_min" && port) facts.first_port = *port;
     if (key == "migration_port_max" && port) facts.last_port = *port;
   });
