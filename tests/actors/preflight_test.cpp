@@ -5,6 +5,7 @@
 
 #include <functional>
 
+#include "actors/host/rejections.h"
 #include "tests/vm_id.h"
 
 using namespace actors;
@@ -258,6 +259,20 @@ TEST_CASE("preflight: /dev/userfaultfd will do with libvirt 10.1 and QEMU 8.0") 
   CHECK(why_precopy(pair.move()));
   pair.source.libvirt_version = pair.target.libvirt_version = 10'001'000;
   CHECK_FALSE(why_precopy(pair.move()));
+}
+
+TEST_CASE("preflight: a target with an old access list takes no VM, but a source lets them go") {
+  Pair pair;
+  pair.at_source.outdated = "no nft";
+  CHECK_FALSE(obstacle(pair.move()));
+  pair.at_target.outdated = "no nft";
+  const auto no = obstacle(pair.move());
+  REQUIRE(no);
+  Rejections rejections;
+  rejections.add({vm_id("web1"), no->what, no->backend});
+  CHECK(rejections.against(vm_id("other"), {}) != nullptr);
+  rejections.remove(vm_id("other"));
+  CHECK(rejections.all().empty());
 }
 
 TEST_CASE("preflight: QEMU runs as root: root's userfaultfd will do") {
