@@ -140,6 +140,7 @@ std::optional<std::string> Authority::issue(const Subject& subject, int days) co
   if (!own_key || !issuer || !their_key || !owner) return std::nullopt;
   Extensions extensions{{NID_basic_constraints, "critical,CA:FALSE"},
                         {NID_ext_key_usage, "serverAuth,clientAuth"},
+                        {NID_subject_key_identifier, "hash"},
                         {NID_authority_key_identifier, "keyid"}};
   if (!subject.addresses.empty())
     extensions.emplace_back(NID_subject_alt_name, alternative_names(subject.addresses));
@@ -169,6 +170,16 @@ std::optional<std::string> Authority::revoke(const std::vector<std::string>& pub
   }
   if (X509_CRL_sign(list.get(), own_key.get(), EVP_sha256()) <= 0) return std::nullopt;
   return printed([&](BIO* to) { return PEM_write_bio_X509_CRL(to, list.get()); });
+}
+
+std::string dh_parameters() {
+  const Owned<EVP_PKEY_CTX> context{EVP_PKEY_CTX_new_from_name(nullptr, "DH", nullptr)};
+  EVP_PKEY* made = nullptr;
+  INVARIANT(EVP_PKEY_paramgen_init(context.get()) == 1 &&
+            EVP_PKEY_CTX_set_group_name(context.get(), "ffdhe2048") == 1 &&
+            EVP_PKEY_paramgen(context.get(), &made) == 1);
+  const Owned<EVP_PKEY> group{made};
+  return printed([&](BIO* to) { return PEM_write_bio_Parameters(to, group.get()); });
 }
 
 std::string signature_of(const std::string& text, const std::string& key) {

@@ -38,6 +38,9 @@ struct Authority {
   std::optional<std::string> revoke(const std::vector<std::string>& public_keys) const;
 };
 
+/// The Diffie-Hellman group ffdhe2048 (RFC 7919).
+std::string dh_parameters();
+
 /// Proves that the text comes from the owner of this private key. Returns hex digits.
 std::string signature_of(const std::string& text, const std::string& key);
 bool is_signed_by(const std::string& text, const std::string& signature,

@@ -66,7 +66,7 @@ Result<std::string> own_key(const char* file, std::string (*make)()) {
   auto old = reactor::read_file(pki_file(file));
   if (old.ok() && drivers::pki::is_private_key(old.value())) return old;
   const std::string key = make();
-  auto done = drivers::os::make_private_folder(pki_file(""));
+  auto done = drivers::os::make_private_folder(path_of("/etc/nemuri/pki"));
   if (done.ok()) done = drivers::os::write_private_file(pki_file(file), key);
   if (!done.ok()) return done.error();
   return key;

@@ -76,8 +76,9 @@ drivers::PkiFiles certificates_for(const std::string& state_dir, const std::stri
   return out;
 }
 
+// Without Diffie-Hellman parameters, each arriving QEMU first searches for a prime.
 drivers::PkiFiles files_of_authorities(const std::string& state_dir) {
-  drivers::PkiFiles out;
+  drivers::PkiFiles out{{"qemu-dh.pem", pki::dh_parameters()}};
   for (const Purpose purpose : {Purpose::libvirt, Purpose::qemu})
     if (const auto authority = authority_of(state_dir, purpose)) {
       out.push_back({prefix_of(purpose) + "ca.pem", authority->certificate});

@@ -15,6 +15,7 @@ from lab import Lab, until  # noqa: E402
 from pool import Controller  # noqa: E402
 
 GUEST_MIB, USED_MIB = 896, 640
+QEMU_GB = 0.04  # its own memory
 
 
 class Guest:
@@ -59,8 +60,7 @@ class Guest:
         after = self.cpu_s()
         first, last = (controller.tail.wait(10, mark, actor="migration", to=phase) for phase in ("copying", "complete"))
         self.host = target
-        stats = self.lab("in", target, "virsh", "domjobinfo", "--completed", "--rawstats", "vm0")
-        gb = int(re.search(r"memory_normal_bytes: +(\d+)", stats)[1]) / 1e9
+        gb = int(re.search(r"rss (\d+)", self.lab("in", target, "virsh", "dommemstat", "vm0"))[1]) * 1024 / 1e9 - QEMU_GB
         return [(late - early) / gb for early, late in zip(before, after)] + [8000 * gb / (last["t_ms"] - first["t_ms"])]
 
 

@@ -85,6 +85,7 @@ make_qemu_certificates() (
   }
   openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=authority -days 365 -keyout ca-key.pem -out ca-cert.pem &&
     openssl genrsa -out server-key.pem 2048 && cp server-key.pem client-key.pem &&
+    openssl genpkey -genparam -algorithm DH -pkeyopt group:ffdhe2048 -out dh-params.pem &&
     issue server keyEncipherment && issue client digitalSignature
 )
 
