@@ -187,7 +187,7 @@ bool can_encrypt(const Host& source, const Host& target) {
 }
 
 std::int64_t stream_mbit(const Host& source, const Host& target) {
-  constexpr std::int64_t kPlain = 10'000, kEncrypted = 2'500;
+  constexpr std::int64_t kPlain = 10'000, kEncrypted = 3'400;
   return can_encrypt(source, target) ? kEncrypted : kPlain;
 }
 

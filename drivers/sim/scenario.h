@@ -34,6 +34,14 @@ struct LinkModel {
   /// 2 GB in 60 s, mainly by CPU. By Table II a core draws 47 W, so this is 6.4 % of a core at 36
   /// MB/s.
   Ucores cpu_per_100mb_s = 180'000;
+  bool encrypted = false;
+
+  /// libvirt.md §8: TLS takes three times the CPU, and one connection carries a third.
+  void encrypt() {
+    encrypted = true;
+    cpu_per_100mb_s *= 3;
+    stream_bytes_s /= 3;
+  }
 };
 
 using actors::ports::PowerModel;

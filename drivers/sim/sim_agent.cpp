@@ -133,6 +133,7 @@ void SimAgent::put_info() {
                            .machine = model().plan.name.text,
                            .can_suspend = model().s3,
                            .link_mbit = shared_.migrator.link().bytes_s / 125'000}}};
+  if (shared_.migrator.link().encrypted) info.facts->migration_tls = true;
   info.vms.reserve(shared_.world.hosts()[host_].domains.size());
   for (const Domain& domain : shared_.world.hosts()[host_].domains) {
     const Vm& vm = shared_.world.vms()[domain.vm];

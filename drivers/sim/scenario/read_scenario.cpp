@@ -36,7 +36,7 @@ void read_link(Reading& in, const YAML::Node& node) {
   if (!node.IsMap()) return in.reader.fault(node.Mark(), "link", "is not a section");
   LinkModel& link = in.out.link;
   std::int64_t megabytes = 0;
-  bool encrypted = false;
+  bool encrypted = in.out.settings.migration.tls && !follows_paper(in.out.settings);
   const Table table{{"bandwidth_mb_s", Number{&megabytes, Measure::count, 1, kMaxMegabytes}},
                     {"usable", Number{&link.usable_pct, Measure::percent, 1, 100}},
                     {"encrypted", config::Flag{&encrypted}},
@@ -47,10 +47,7 @@ void read_link(Reading& in, const YAML::Node& node) {
   in.reader.map(node, {table, "link.", "", {}});
   need(in, node, "link.", {"bandwidth_mb_s"});
   link.bytes_s = megabytes * kMegabyte;
-  if (!encrypted) return;
-  // libvirt.md §8: with nemuri's ciphers, a GB takes 8.7 s of the one core that a connection has.
-  link.cpu_per_100mb_s = 870'000;
-  link.stream_bytes_s = 115 * kMegabyte;
+  if (encrypted) link.encrypt();
 }
 
 void read_top(Reading& in, const YAML::Node& root) {
