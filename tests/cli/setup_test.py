@@ -270,7 +270,7 @@ class Setup(unittest.TestCase):
     def test_force_locks_out_a_host_that_must_stay_in_the_pool(self):
         hostile, other = self.joined("srv2", "127.0.1.2"), self.joined("srv3", "127.0.1.3")
         write(self.config, read(self.config) + "rules: [{vms: [db], hosts: [srv2]}]\n")
-        self.fails(self.nemuri("host", "remove", "srv2"), "--force")
+        self.fails(self.nemuri("host", "remove", "srv2"), "rules")
         self.assertIn("srv2 is locked out", self.nemuri("host", "remove", "srv2", "--force").stderr)
         self.until(lambda: other.renew() and not other.admits("127.0.1.2"))
         self.assertEqual((self.judges(other, hostile), self.hosts()), ([False] * 3, ["srv2", "srv3"]))
@@ -287,10 +287,11 @@ class Setup(unittest.TestCase):
         self.until(lambda: first.renew() and all(map(first.admits, ("127.0.1.3", "192.0.2.0/24", "2001:db8::1"))))
         self.assertNotIn("127.0.1.3", read(f"{first.root}/etc/nemuri/pki/firewall.nft"))  # a boot does not open the ports
 
-    def test_a_renewal_without_controller_fails_aloud(self):
+    def test_without_controller_renewal_and_revocation_fail_aloud(self):
         host = self.joined("srv2", "127.0.1.2")
         self.stop()
         self.fails(host.renew(), "cannot update the firewall")
+        self.fails(self.nemuri("host", "remove", "--force", "srv2"), "the controller does not run")
 
     def test_all_secrets_are_replaced_even_twice_while_a_host_sleeps(self):
         def secrets():

@@ -82,23 +82,21 @@ Result<std::string> invite(const Loaded& config, const drivers::Invitation& invi
 }
 
 // Once the host has left the pool, nemuri can no longer wake it or finish its migrations.
-std::optional<std::string> why_host_must_stay(const Loaded& config, const std::string& name) {
-  const auto status = ask_controller(config);
-  if (!status.ok()) return status.error().detail;
+std::optional<std::string> why_host_must_stay(const api::Status& status, const std::string& name) {
   using enum actors::HostState;
   const actors::HostId id{name};
   actors::HostState state = unreachable;
-  for (const api::HostStatus& host : status.value().hosts)
+  for (const api::HostStatus& host : status.hosts)
     if (host.name == id) state = host.state;
   if (state == asleep || state == suspending || state == waking)
     return fmt::format("{0} is {1}; first type: nemuri maintenance {0}", name, name_of(state));
-  for (const api::VmStatus& vm : status.value().vms)
+  for (const api::VmStatus& vm : status.vms)
     if (vm.host == id || vm.target == id)
-      return fmt::format("{0} has VMs; first type: nemuri {1} {0}", name,
-                         state == awake ? "maintenance" : "recover");
+      return fmt::format("{0} has VMs; first type: nemuri {1} {0}. For a stolen host, use --force",
+                         name, state == awake ? "maintenance" : "recover");
   if (state != awake)
     fmt::print(stderr, "{} does not answer, so nemuri cannot check that it has no VMs.\n", name);
-  for (const api::InactiveVmStatus& vm : status.value().shut_off)
+  for (const api::InactiveVmStatus& vm : status.shut_off)
     if (state == awake && vm.host == id)
       return fmt::format(
           "{0} defines VMs that are shut off; to move them, type: nemuri maintenance {0} && nemuri "
@@ -160,10 +158,11 @@ int remove_host(const MemberOptions& options) {
   if (was_invited) fmt::print(stderr, "The line for {} no longer works.\n", name);
   if (!config->drivers.wake.hosts.contains({name}))
     return was_invited ? 0 : fail("host remove", "there is no host '" + name + "' in the pool");
-  auto why = why_host_must_stay(*config, name);
+  const auto status = ask_controller(*config);
+  if (!status.ok()) return fail("host remove", status.error().detail);
+  auto why = why_host_must_stay(status.value(), name);
   if (!why) why = why_settings_need(options.config, name);
-  if (why && !options.force)
-    return fail("host remove", *why + "; or lock it out at once with --force");
+  if (why && !options.force) return fail("host remove", *why);
   if (const auto done = daemon::lock_out(state_dir, name); !done.ok())
     return fail("host remove", done.error().detail);
   if (why) {
