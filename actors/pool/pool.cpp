@@ -186,6 +186,8 @@ bool can_encrypt(const Host& source, const Host& target) {
   return can(source) && can(target);
 }
 
+// With `migration.tls: false`, this is too low. That costs only a first estimate, and spare
+// streams.
 std::int64_t stream_mbit(const Host& source, const Host& target) {
   constexpr std::int64_t kPlain = 10'000, kEncrypted = 3'400;
   return can_encrypt(source, target) ? kEncrypted : kPlain;

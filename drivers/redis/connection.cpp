@@ -264,7 +264,8 @@ void Connection::drop(std::string why) {
 void Connection::give_up(std::string why) {
   channel_.reset();
   state_ = State::pausing;
-  why_ = std::move(why);
+  if (is_refused_login(why)) refused_by_ = server_;
+  if (!is_refused_login(why_) || refused_by_ == server_) why_ = std::move(why);
   if (tell_down_) down_since_ = loop_.now();
   const bool starting = !tell_down_ && ++failures_ < kSaidAt;
   if (why_.find("certificate") != why_.npos) say(why_, refusal_said_);  // waiting does not help

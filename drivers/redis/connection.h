@@ -54,6 +54,11 @@ struct ConnectionEvents {
   std::function<void(std::string)> down;
 };
 
+/// `why` is from Connection::why_down(), or from an error of a BlockingClient.
+inline bool is_refused_login(std::string_view why) {
+  return why.find("WRONGPASS") != why.npos;
+}
+
 class Connection {
  public:
   /// Begins to connect. `seed` is for the random pauses between attempts. Ignores SIGPIPE in the
@@ -140,6 +145,7 @@ class Connection {
   bool tell_down_ = false;      ///< settle() must call events_.down
   int failures_ = 0;            ///< failed attempts in a row
   std::string why_;
+  HostPort refused_by_;  ///< its refusal of our login stays in `why_`, while other servers fail
   bool outage_said_ = false;   ///< logged that Redis is gone
   bool refusal_said_ = false;  ///< logged that Redis answers, but refuses the login
   reactor::Instant down_since_;

@@ -299,6 +299,8 @@ class Setup(unittest.TestCase):
                     if not path.endswith("+retired")}
 
         awake, asleep = self.joined("srv2", "127.0.1.2"), self.joined("srv3", "127.0.1.3")
+        write(f"{awake.root}/controllers", "127.0.0.1:1,127.0.0.1:2")  # standbys that have stopped
+        write(f"{awake.root}/etc/nemuri/agent.ini", read(f"{awake.root}/etc/nemuri/agent.ini") + f"state-dir = {awake.root}\n")
         thief = Host(self.folder, "srv3", "127.0.1.9")
         self.fails(self.nemuri("pool", "rotate-secrets"), "first stop the controller")
         for _ in range(2):
@@ -306,7 +308,7 @@ class Setup(unittest.TestCase):
             self.stop()
             self.succeeds(self.nemuri("pool", "rotate-secrets"))
             self.start()
-            self.until(lambda: "new secrets" in awake.renew().stdout)
+            self.assertIn("new secrets", self.succeeds(awake.renew()))
             self.assertEqual(old & secrets(), set())
         self.assertEqual(self.judges(awake, asleep), [False] * 3)
         shutil.copytree(f"{asleep.root}/etc", f"{thief.root}/etc", dirs_exist_ok=True)

@@ -32,7 +32,8 @@ AccessWatch::AccessWatch(reactor::Loop& loop, drivers::redis::Connection& redis,
 
 void AccessWatch::confirm(Done done) {
   if (!installed_access_list()) return done(std::nullopt);
-  if (!redis_.up() && is_refused_login(redis_.why_down())) return renew(std::move(done));
+  if (!redis_.up() && drivers::redis::is_refused_login(redis_.why_down()))
+    return renew(std::move(done));
   redis_.command({"GET", key_}, [this, done = std::move(done)](const auto& reply) {
     if (!reply.ok()) return done(reply.error().detail);
     reply.value().text == revision_ ? done(std::nullopt) : renew(done);

@@ -206,6 +206,7 @@ void Agent::follow(const ReceivedCommand& heard) {
       return power(actors::agent::AckHeard{heard.command.of.value_or(actors::CommandId{})});
     case CommandKind::end_incoming: return end_incoming(heard);
     case CommandKind::probe:
+      if (heard.command.probe->vm) return probe(heard, std::nullopt);  // as a source
       return access_.confirm([this, heard](const Failure& outdated) { probe(heard, outdated); });
     case CommandKind::end_autostart:
       end_autostart(settings_.state_dir, *heard.command.vm);

@@ -27,6 +27,7 @@ namespace tools::agent {
 
 namespace {
 
+using drivers::redis::is_refused_login;
 using reactor::Errc;
 using reactor::Error;
 using reactor::Result;

@@ -19,10 +19,6 @@ reactor::Result<reactor::Unit> renew_membership(const AgentSettings& settings);
 /// Undoes a join. Errors: refused.
 reactor::Result<reactor::Unit> leave_pool();
 
-/// `why` is an error of a connection to the controller.
-inline bool is_refused_login(const std::string& why) {
-  return why.find("WRONGPASS") != std::string::npos;
-}
 /// The revision of the access list that is installed. None: this host has not joined.
 std::optional<std::string> installed_access_list();
 /// True if a join has given QEMU its certificates.

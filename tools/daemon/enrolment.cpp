@@ -100,7 +100,7 @@ Enrolment::Enrolment(reactor::Loop& loop, const drivers::redis::Endpoint& redis,
       pool_looks_(loop,
                   [this] {
                     follow_pool();
-                    follow_handovers();
+                    offer_new_secrets();
                   }),
       renewals_(loop, [this] { renew_all(); }) {
   constexpr reactor::Duration kOften{250}, kSeldom{2'000}, kDaily{24 * 3'600'000};
@@ -116,7 +116,7 @@ Enrolment::Enrolment(reactor::Loop& loop, const drivers::redis::Endpoint& redis,
 void Enrolment::connected() {
   access_ = {};
   follow_pool();
-  follow_handovers();
+  offer_new_secrets();
   renew_all();
 }
 
@@ -164,7 +164,7 @@ void Enrolment::follow_pool() {
   if (next.revision == access_.revision) return;
   std::ranges::move(files_of_authorities(state_dir()), std::back_inserter(next.files));
   access_ = std::move(next);
-  handovers_.clear();
+  offers_.clear();
   redis_.command({"MSET", keys_.access_list(), actors::json_text(access_), keys_.access_revision(),
                   access_.revision},
                  [this](const Result<Value>& reply) {
@@ -174,7 +174,7 @@ void Enrolment::follow_pool() {
 
 // Whoever has an old password can delete its invitation. So we write it again, until the host
 // reports the new list.
-void Enrolment::follow_handovers() {
+void Enrolment::offer_new_secrets() {
   if (!redis_.up()) return;
   for (const actors::HostConfig& host : config_.settings.hosts) {
     const std::string& name = host.name.text;
@@ -185,13 +185,13 @@ void Enrolment::follow_handovers() {
     const auto* facts = facts_of(pool_(), host.name);
     const bool is_done = facts != nullptr && facts->access_list == access_.revision;
     const Member& member = members_.at(name);
-    if (!handovers_.contains(name))
+    if (!offers_.contains(name))
       if (const auto sealed = welcome(host, member))
-        handovers_[name] = actors::json_text(Invitation{name, {}, member.public_key, sealed});
-    if (!handovers_.contains(name)) continue;
+        offers_[name] = actors::json_text(Invitation{name, {}, member.public_key, sealed});
+    if (!offers_.contains(name)) continue;
     for (const std::string& token : tokens)
       redis_.command(is_done ? Words{"DEL", keys_.join(token)}
-                             : Words{"SET", keys_.join(token), handovers_.at(name), "EX", "60"});
+                             : Words{"SET", keys_.join(token), offers_.at(name), "EX", "60"});
     if (is_done) std::remove(drivers::redis::retired_file(file).c_str());
   }
 }

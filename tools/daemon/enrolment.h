@@ -35,7 +35,7 @@ class Enrolment {
   void look();
   void follow_members();
   void follow_pool();
-  void follow_handovers();
+  void offer_new_secrets();
   void renew_all();
   void publish_certificates(const std::string& host);
   void answer(const drivers::Application& application, drivers::Invitation invitation);
@@ -51,9 +51,9 @@ class Enrolment {
   drivers::config::Members members_;
   std::vector<std::string> revoked_;
   std::filesystem::file_time_type members_changed_, revoked_changed_;
-  drivers::AccessList access_;                    ///< as in Redis
-  std::set<std::string> due_;                     ///< hosts that need new certificates in Redis
-  std::map<std::string, std::string> handovers_;  ///< by host: the Invitation for its old passwords
+  drivers::AccessList access_;                 ///< as in Redis
+  std::set<std::string> due_;                  ///< hosts that need new certificates in Redis
+  std::map<std::string, std::string> offers_;  ///< by host: the Invitation for its old passwords
   drivers::redis::Connection redis_;
   reactor::Timer looks_, pool_looks_, renewals_;
 };
