@@ -14,7 +14,7 @@ constexpr Ucores kCore = 1'000'000;
 
 constexpr const char* kHosts = R"(
 length: 60s
-link: {bandwidth_mb_s: 100}
+link: {bandwidth_mb_s: 100, encrypted: false}
 hosts:
   - {name: one, role: server, cores: 2, capacity_cores: 1, memory: 4GiB}
   - {name: two, role: server, cores: 1, memory: 4GiB, asleep: true}
@@ -25,7 +25,7 @@ vms:
 
 constexpr const char* kTwoAwake = R"(
 length: 60s
-link: {bandwidth_mb_s: 100}
+link: {bandwidth_mb_s: 100, encrypted: false}
 hosts:
   - {name: one, role: server, cores: 1, memory: 4GiB}
   - {name: two, role: server, cores: 1, memory: 4GiB}
@@ -94,10 +94,11 @@ TEST_CASE("meter: a host on its way to sleep and up draws what an idle one does"
 
 // Paper §II-A.2: an idle VM of 2 GB in 60 s, 3 W or less at each end; §IV-B: 20 W or less in all.
 TEST_CASE("power: a migration: what it moves costs CPU, and so watts, at both ends") {
-  const auto extra = [](std::int64_t megabytes_s) {
+  const auto extra = [](std::int64_t megabytes_s, bool encrypted = false) {
     reactor::VirtualLoop loop;
     auto scenario = std::get<Scenario>(read_scenario(kTwoAwake));
     scenario.link.bytes_s = megabytes_s * 1'000'000;
+    if (encrypted) scenario.link.encrypt();
     World world{loop, scenario};
     Migrator migrator{loop, world, scenario.link};
     migrator.begin(0, 0, 1, {actors::ports::MigrationMode::postcopy}, [](const auto&) {});
@@ -109,6 +110,7 @@ TEST_CASE("power: a migration: what it moves costs CPU, and so watts, at both en
     return now - 53'000;
   };
   CHECK(extra(36) == 3'045);
+  CHECK(extra(36, true) / extra(36) == 3);
   CHECK(2 * extra(96) == 16'242);
 }
 
