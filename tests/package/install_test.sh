@@ -141,7 +141,7 @@ power_on() { # power_on MACHINE
     for folder in /sys/fs/cgroup/*"/$network" "/sys/fs/cgroup/$network"; do
       [ ! -d "$folder" ] || echo "$BASHPID" >"$folder/cgroup.procs"
     done
-    exec systemd-nspawn -D "$SCRATCH/$name" --machine "$name" --boot --register=no --keep-unit \
+    exec systemd-nspawn -D "$SCRATCH/$name" --machine "$name" --boot --register=no --keep-unit --capability=CAP_NET_ADMIN \
       --network-namespace-path="/run/netns/$network" --system-call-filter="userfaultfd @memlock" --bind-ro="$usage:/var/cgroup"
   ) >"$SCRATCH/console.$name" 2>&1 &
   # The first child of systemd-nspawn only prepares the container, and ends.
@@ -252,7 +252,7 @@ allow_stranger() {
   on srv1 'echo "firewall: {allow: [10.0.0.254]}" >>/etc/nemuri/conf.yaml; systemctl reload nemuri' && soon stranger_reaches 10.0.0.2 16514 &&
     on srv1 'sed -i /^firewall/d /etc/nemuri/conf.yaml; systemctl reload nemuri' && soon eval '! stranger_reaches 10.0.0.2 16514'
 }
-admits() { ip netns exec "$(network_of "$1")" nsenter -t "${INIT[$1]}" -m nft list chain inet nemuri hosts | grep -F "$2"; }
+admits() { ip netns exec "$(network_of "$1")" nft list chain inet nemuri hosts | grep -F "$2"; }
 has_client() { on srv1 'virt-admin -q client-list libvirtd | while read -r id _; do virt-admin client-info libvirtd $id; done' 2>&1 | grep "CN=$1"; }
 has_new_secrets() { cmp "$SCRATCH/$1/etc/pki/CA/cacert.pem" "$SCRATCH/srv1/var/lib/nemuri/pki/cacert.pem" && shows "^$1 .* awake "; }
 

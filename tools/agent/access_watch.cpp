@@ -14,8 +14,9 @@ using reactor::Duration;
 
 constexpr Duration kLookEvery{5'000}, kMaxRetryPause{60'000}, kRenewalLimit{300'000};
 
+// systemctl would send its exit code to the agent's socket for notifications.
 std::vector<std::string> renewal() {
-  return {"systemctl", "start", "nemuri-renew.service"};
+  return {"env", "-u", "NOTIFY_SOCKET", "systemctl", "start", "nemuri-renew.service"};
 }
 
 }  // namespace
