@@ -58,7 +58,7 @@ Result<Credentials> read_credentials(const std::string& state_dir, const std::ve
   if (!certificate.ok()) return certificate.error();
   const auto tls = pki::tls_of_server(state_dir + kCertificate);
   if (!tls.ok()) return tls.error();
-  Credentials out{tls.value(), {}};
+  Credentials out{tls.value(), certificate.value(), {}};
   for (const HostId& host : hosts) {
     const auto secret = missing == Missing::create
                             ? own_secret(state_dir, agent_user(host), certificate.value())
@@ -85,7 +85,9 @@ Rights Rights::of_host(const Keys& keys, const HostId& host) {
                  {"PING", ""}}};
 }
 
-Rights Rights::of_newcomer(const Keys& keys, const std::string& token) {
+Rights Rights::of_newcomer(const Keys& keys, const std::string& token,
+                           const std::string& certificate) {
+  if (!token.ends_with(certificate)) return Rights{{{"GET", keys.join(token)}, {"PING", ""}}};
   return Rights{{{"GET", keys.join(token)},
                  {"GETDEL", keys.join(token)},
                  {"SET", keys.application()},

@@ -40,6 +40,7 @@ std::vector<std::string> retired_secrets(const std::string& path);
 /// What the proxy needs to let hosts in.
 struct Credentials {
   pki::TlsContext tls;
+  std::string certificate;                        ///< its digest
   std::map<actors::HostId, std::string> digests;  ///< of each host's password
 };
 
@@ -57,8 +58,10 @@ class Rights {
   /// A host may write its hash, read its commands, and add to its streams. It cannot read what it
   /// writes. Otherwise it could keep Redis busy with copying a long text.
   static Rights of_host(const Keys& keys, const actors::HostId& host);
-  /// A host that joins may read its own invitation, and apply.
-  static Rights of_newcomer(const Keys& keys, const std::string& token);
+  /// A host that joins may read its own invitation, and apply. A token from before the proxy got
+  /// this `certificate` may be stolen, so it only reads.
+  static Rights of_newcomer(const Keys& keys, const std::string& token,
+                            const std::string& certificate);
 
   /// Also checks the form of the command (is_agent_command()).
   bool allow(const Words& command) const;

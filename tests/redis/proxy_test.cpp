@@ -114,13 +114,23 @@ TEST_CASE_FIXTURE(ProxyBench,
 
 TEST_CASE_FIXTURE(ProxyBench, "gate: an open connection of a newcomer ends with its invitation") {
   const Words apply{"SET", keys.application(), "{}"};
-  ask_redis({"SET", keys.join("token"), "{}"});
+  const std::string token = "0123" + credentials().certificate;
+  ask_redis({"SET", keys.join(token), "{}"});
   Caller newcomer{port};
-  REQUIRE(newcomer.ask({"AUTH", kNewcomer, "token"}) == "+OK\r\n");
+  REQUIRE(newcomer.ask({"AUTH", kNewcomer, token}) == "+OK\r\n");
   CHECK_FALSE(newcomer.ask(apply).starts_with("-"));
-  ask_redis({"DEL", keys.join("token"), keys.application()});
+  ask_redis({"DEL", keys.join(token), keys.application()});
   CHECK(newcomer.ask(apply).starts_with("-WRONGPASS"));
   CHECK(ask_redis({"DBSIZE"}).integer == 0);
+}
+
+TEST_CASE_FIXTURE(ProxyBench, "gate: a token from before new secrets only reads") {
+  ask_redis({"SET", keys.join("old"), "{}"});
+  Caller thief{port};
+  REQUIRE(thief.ask({"AUTH", kNewcomer, "old"}) == "+OK\r\n");
+  CHECK(thief.ask({"GETDEL", keys.join("old")}).starts_with("-NOPERM"));
+  CHECK(thief.ask({"SET", keys.application(), "{}"}).starts_with("-NOPERM"));
+  CHECK(thief.ask({"GET", keys.join("old")}).starts_with("$"));
 }
 
 TEST_CASE_FIXTURE(ProxyBench, "gate: garbage or a long command ends the connection at once") {

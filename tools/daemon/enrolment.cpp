@@ -172,8 +172,7 @@ void Enrolment::follow_pool() {
                  });
 }
 
-// Whoever has an old password can delete its invitation. So we write it again, until the host
-// reports the new list.
+// The invitations last a minute. We write them again until the host reports the new list.
 void Enrolment::offer_new_secrets() {
   if (!redis_.up()) return;
   for (const actors::HostConfig& host : config_.settings.hosts) {

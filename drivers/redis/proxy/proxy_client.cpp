@@ -166,7 +166,8 @@ void Proxy::Client::check_login(const std::string& user, const std::string& pass
   const Keys& keys = proxy_.settings_.keys;
   if (user == kNewcomer)
     return if_invited(password, [&keys, password](Client& self) {
-      self.log_in(password, kNewcomer, Rights::of_newcomer(keys, password));
+      self.log_in(password, kNewcomer,
+                  Rights::of_newcomer(keys, password, self.proxy_.credentials_.certificate));
     });
   const std::string prefix = agent_user({});
   const actors::HostId host{user.starts_with(prefix) ? user.substr(prefix.size()) : ""};
