@@ -64,7 +64,7 @@ struct AccessList {
   /// Changes whenever the list does.
   std::string revision;
   /// The authorities and their lists of revoked keys, and three lists with an entry on each line:
-  /// `controllers` and `hosts` have addresses, and `names` has the hosts' names.
+  /// `controllers` and `hosts` have addresses, and `names` has those of their certificates.
   PkiFiles files;
   static void fields(auto& archive, auto& self) {
     archive("revision", self.revision)("files", self.files);

@@ -168,7 +168,9 @@ class Setup(unittest.TestCase):
 
         first, again = join(self.host), join(self.host)
         self.assertEqual((first, alerts()), (again, []))
-        second = join(Host(self.folder, "srv2", "127.0.1.9"))
+        real = Host(self.folder, "srv2", "127.0.1.9")
+        second = join(real)
+        self.assertEqual(read(f"{real.root}/etc/nemuri/pki/names"), f"srv2 {second.split()[-1]}\n")  # others are disconnected
         self.until(lambda: "key_replaced" in alerts())
         with subprocess.Popen(["timeout", "60", NEMURI, "tail", "--since", "10m", "--config", self.config],
                               stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True) as tail:

@@ -58,6 +58,11 @@ Result<Unit> create_authority(const std::string& state_dir, Purpose purpose,
   return done;
 }
 
+std::string common_name(const std::string& host, const drivers::Member& member) {
+  constexpr std::size_t kRoom = 47;  // X.509 allows 64 characters
+  return host.substr(0, kRoom) + " " + pki::fingerprint_of(member.public_key);
+}
+
 // With TLS 1.3, GnuTLS renews its AES key after 32 GiB, and QEMU then crashes (libvirt.md §8).
 // A server whose RSA key may not sign cannot speak TLS 1.3. It takes TLS 1.2, which renews no key.
 drivers::PkiFiles certificates_for(const std::string& state_dir, const std::string& host,
@@ -68,8 +73,9 @@ drivers::PkiFiles certificates_for(const std::string& state_dir, const std::stri
       if (const auto certificate = authority->issue(subject, kHostCertificateDays))
         out.push_back({file, *certificate});
   };
-  add("cert.pem", Purpose::libvirt, {host, {member.address}, member.public_key});
-  pki::Subject qemu{host, {drivers::kMigrationPeer}, member.qemu_key, member.public_key};
+  const std::string name = common_name(host, member);
+  add("cert.pem", Purpose::libvirt, {name, {member.address}, member.public_key});
+  pki::Subject qemu{name, {drivers::kMigrationPeer}, member.qemu_key, member.public_key};
   add("qemu-client.pem", Purpose::qemu, qemu);
   qemu.key_usage = "keyEncipherment";
   add("qemu-server.pem", Purpose::qemu, qemu);

@@ -17,6 +17,8 @@ std::optional<drivers::pki::Authority> authority_of(const std::string& state_dir
 reactor::Result<reactor::Unit> create_authority(const std::string& state_dir, Purpose purpose,
                                                 const std::string& pool);
 
+/// The name in the host's certificates. It differs for another machine under the same name.
+std::string common_name(const std::string& host, const drivers::Member& member);
 /// New certificates for the libvirt and the QEMUs of this host. They last a year.
 drivers::PkiFiles certificates_for(const std::string& state_dir, const std::string& host,
                                    const drivers::Member& member);

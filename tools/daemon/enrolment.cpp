@@ -47,6 +47,7 @@ const actors::ports::HostFacts* facts_of(const actors::Pool& pool, const actors:
 // A machine with several addresses may connect from any of them. So each reports all.
 drivers::PkiFiles who_may_connect(const drivers::config::Loaded& config,
                                   const drivers::config::Members& members,
+                                  const std::vector<std::string>& revoked,
                                   const actors::Pool& pool) {
   const auto& allowed = config.drivers.firewall_allow;
   std::set<std::string> controllers{allowed.begin(), allowed.end()}, hosts, names;
@@ -57,14 +58,15 @@ drivers::PkiFiles who_may_connect(const drivers::config::Loaded& config,
   if (const auto proxies = drivers::redis::parse_url(config.drivers.redis.listen); proxies.ok())
     for (const drivers::redis::HostPort& proxy : proxies.value().servers)
       add(controllers, {proxy.host});
-  for (const actors::HostConfig& host : config.settings.hosts) {
-    if (config.drivers.revoked.contains(host.name)) continue;
-    names.insert(host.name.text);
-    if (const auto member = members.find(host.name.text); member != members.end())
-      add(hosts, {member->second.address, member->second.migration_address});
-    if (const auto* facts = facts_of(pool, host.name); facts != nullptr && facts->addresses)
-      add(hosts, *facts->addresses);
+  for (const auto& [name, member] : members) {
+    if (std::ranges::count(revoked, member.public_key) > 0) continue;
+    names.insert(common_name(name, member));
+    add(hosts, {member.address, member.migration_address});
   }
+  for (const actors::HostConfig& host : config.settings.hosts)
+    if (const auto* facts = facts_of(pool, host.name);
+        facts != nullptr && facts->addresses && !config.drivers.revoked.contains(host.name))
+      add(hosts, *facts->addresses);
   return {{"controllers", as_lines(controllers)},
           {"hosts", as_lines(hosts)},
           {"names", as_lines(names)}};
@@ -155,7 +157,7 @@ void Enrolment::follow_members() {
 // content.
 void Enrolment::follow_pool() {
   if (!redis_.up()) return;
-  drivers::AccessList next{{}, who_may_connect(config_, members_, pool_())};
+  drivers::AccessList next{{}, who_may_connect(config_, members_, revoked_, pool_())};
   std::string content = actors::json_text(next.files) + actors::json_text(revoked_);
   for (const Purpose purpose : {Purpose::libvirt, Purpose::qemu})
     if (const auto authority = authority_of(state_dir(), purpose))

@@ -200,9 +200,12 @@ void Leader::pass_settings(const std::string& difference) {
 }
 
 void Leader::take(Loaded config) {
-  if (changes_policy(config_.settings, config.settings))
+  if (changes_policy(config_.settings, config.settings)) {
+    config_.drivers.revoked = config.drivers.revoked;  // a revocation cannot wait
+    configure_hosts();
     return keep_settings(
         " changes the policy or a role, so nemuri keeps all old settings until you restart it");
+  }
   if (options_.dry_run) config.settings.dry_run = true;
   std::string said;
   for (const std::string& why : keep_unwakeable_awake(config))
@@ -219,13 +222,17 @@ void Leader::take(Loaded config) {
   config.drivers.redis = config_.drivers.redis;
   config_ = std::move(config);
   keep_as_last_good(options_.config, config_);
-  hosts_.configure(config_);
+  configure_hosts();
   daemon_.alert_command().configure(config_.drivers.alert);
   energy_.configure(config_.drivers.energy);
-  if (const auto admitted = daemon_.admit_hosts(drivers::redis::Missing::create); !admitted.ok())
-    drivers::log::error("cannot update the passwords of the hosts: {}", admitted.error().detail);
   drivers::log::info("{} read again: {}", options_.config, said);
   pass_settings(said);
+}
+
+void Leader::configure_hosts() {
+  hosts_.configure(config_);
+  if (const auto admitted = daemon_.admit_hosts(drivers::redis::Missing::create); !admitted.ok())
+    drivers::log::error("cannot update the passwords of the hosts: {}", admitted.error().detail);
 }
 
 void Leader::wind_down() {

@@ -47,6 +47,7 @@ class Leader final : public DaemonRole {
   void step_down();
   std::optional<drivers::config::Loaded> read_settings();
   void take(drivers::config::Loaded config);
+  void configure_hosts();
   void keep_settings(const std::string& why);
   void pass_settings(const std::string& difference);
   void leave_when_done();

@@ -163,6 +163,9 @@ int remove_host(const MemberOptions& options) {
   auto why = why_host_must_stay(status.value(), name);
   if (!why) why = why_settings_need(options.config, name);
   if (why && !options.force) return fail("host remove", *why);
+  if (why && access(drivers::config::member_file(state_dir, name).c_str(), F_OK) != 0)
+    return fail("host remove",
+                name + " has not joined, so nemuri cannot revoke its certificate; " + *why);
   if (const auto done = daemon::lock_out(state_dir, name); !done.ok())
     return fail("host remove", done.error().detail);
   if (why) {
