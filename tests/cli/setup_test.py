@@ -301,8 +301,8 @@ class Setup(unittest.TestCase):
                     if not path.endswith("+retired")}
 
         awake, asleep = self.joined("srv2", "127.0.1.2"), self.joined("srv3", "127.0.1.3")
-        write(f"{awake.root}/controllers", "127.0.0.1:1,127.0.0.1:2")  # standbys that have stopped
-        write(f"{awake.root}/etc/nemuri/agent.ini", read(f"{awake.root}/etc/nemuri/agent.ini") + f"state-dir = {awake.root}\n")
+        ini = f"{awake.root}/etc/nemuri/agent.ini"
+        write(ini, re.sub("(?m)^redis = .*", r"\g<0>,127.0.0.1:1,127.0.0.1:2", read(ini)))  # standbys that have stopped
         thief = Host(self.folder, "srv3", "127.0.1.9")
         self.fails(self.nemuri("pool", "rotate-secrets"), "first stop the controller")
         for _ in range(2):

@@ -1,6 +1,5 @@
 #include "tools/agent/controllers.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "drivers/os/log.h"
@@ -20,39 +19,49 @@ reactor::Result<drivers::redis::Endpoint> with_controllers(const AgentSettings& 
                                                            const std::string& list) {
   auto given =
       drivers::redis::parse_url(settings.redis, settings.redis_user, settings.redis_password_file);
-  const auto more = drivers::redis::parse_url(list);
-  if (!given.ok() || !more.ok() || given.value().trust != drivers::redis::Trust::own) return given;
+  const auto told = drivers::redis::parse_url(list);
+  if (!given.ok() || !told.ok() || given.value().trust != drivers::redis::Trust::own) return given;
   drivers::redis::Endpoint out = std::move(given).value();
-  for (const drivers::redis::HostPort& server : more.value().servers)
-    if (std::ranges::count(out.servers, server) == 0) out.servers.push_back(server);
+  out.servers = told.value().servers;
   return out;
+}
+
+// The file also has the value of agent.ini, so that a change there wins.
+std::string saved_list(const AgentSettings& settings) {
+  const std::string text = read_file(controllers_file(settings)).value_or("");
+  std::string_view rest = text;
+  const std::string_view list = next_word(rest);
+  return next_word(rest) == settings.redis ? std::string{list} : "";
 }
 
 }  // namespace
 
 reactor::Result<drivers::redis::Endpoint> known_controllers(const AgentSettings& settings) {
-  return with_controllers(settings, first_word(controllers_file(settings)));
+  return with_controllers(settings, saved_list(settings));
 }
 
 // A single controller may listen on 0.0.0.0, which is no address for us.
 void Controllers::learn(drivers::redis::Connection& connection) {
   const drivers::redis::Endpoint& endpoint = connection.endpoint();
   if (!endpoint.unix_path.empty() || endpoint.trust != drivers::redis::Trust::own) return;
-  connection.command(
-      {"GET", drivers::redis::Keys{settings_.pool}.proxies()},
-      [this, &connection](const auto& reply) {
-        if (!reply.ok()) return;
-        const std::string& said = reply.value().text;
-        const std::string list = said.find(',') == std::string::npos ? "" : said;
-        if (std::exchange(visited_, list) != list) visit(connection.endpoint(), list);
-        if (list == first_word(controllers_file(settings_))) return;
-        drivers::log::info("the controllers of the pool are {}", said);
-        connection.set_servers(with_controllers(settings_, list).value().servers);
-        if (const auto saved = drivers::os::write_private_file(controllers_file(settings_), list);
-            !saved.ok())
-          drivers::log::warn("this host will not know the standby after a boot: {}",
-                             saved.error().detail);
-      });
+  connection.command({"GET", drivers::redis::Keys{settings_.pool}.proxies()},
+                     [this, &connection](const auto& reply) {
+                       if (!reply.ok()) return;
+                       const std::string& said = reply.value().text;
+                       const bool is_single = said.find(',') == std::string::npos;
+                       const std::string list = is_single ? to_string(connection.server()) : said;
+                       if (std::exchange(visited_, list) != list)
+                         visit(connection.endpoint(), is_single ? "" : list);
+                       const std::string saved = saved_list(settings_);
+                       if (list == (saved.empty() ? settings_.redis : saved)) return;
+                       drivers::log::info("the controllers of the pool are {}", said);
+                       connection.set_servers(with_controllers(settings_, list).value().servers);
+                       if (const auto written = drivers::os::write_private_file(
+                               controllers_file(settings_), list + " " + settings_.redis);
+                           !written.ok())
+                         drivers::log::warn("this host will not know the standby after a boot: {}",
+                                            written.error().detail);
+                     });
 }
 
 // A connection must not be destroyed by its own event.

@@ -1,6 +1,6 @@
 // The controllers that this host knows. agent.ini names those of the time of its join. Each proxy
-// tells the current list, and the agent keeps it on disk, because it needs it most when the first
-// controller is dead.
+// tells the current list, which replaces them, so that a removed standby is not asked. The agent
+// keeps it on disk, because it needs it most when the first controller is dead.
 #pragma once
 
 #include <list>

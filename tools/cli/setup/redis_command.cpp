@@ -67,7 +67,7 @@ WantedBy=multi-user.target
 END
 }}
 (umask 022 && mkdir -p "$bin" "$units" "${{state%/*}}" && unit redis redis-server && unit sentinel redis-sentinel)
-has() {{ for password; do ! grep -Fqs "$password" "$state/sentinel.conf" || return 0; done; return 1; }}
+has() {{ for one; do case $(cat "$state/sentinel.conf" 2>/dev/null) in *"$one"*) return 0; esac; done; return 1; }}
 retired='{retired}'
 if ! has {password}; then
   if [ -e "$state/sentinel.conf" ]; then

@@ -71,7 +71,8 @@ void say_what_is_left(const Loaded& config) {
                  drivers::redis::password_file(config.drivers.state_dir, host.name));
   if (uses_own_sentinels(config))
     std::puts(
-        "The pool waits until its Redis has the new password. Type, with its three machines in "
+        "The pool waits until its Redis has the new password. Type, with three machines that you "
+        "trust in "
         "$all:\n  for machine in $all; do nemuri redis script $all | ssh $machine sh; done");
   else if (!config.drivers.redis.url.empty())
     std::puts(
@@ -98,7 +99,7 @@ int rotate_secrets(const std::string& config_file) {
   if (!replaced) return fail(kCommand, "repair this, and repeat the command");
   std::puts(
       "The pool has new authorities, keys and passwords. Hosts fetch them within seconds, or when "
-      "they wake.");
+      "they wake. `nemuri doctor` names those that are behind.");
   say_what_is_left(*config);
   return code;
 }

@@ -104,7 +104,8 @@ std::optional<std::string> why_no_standby(const StandbyOptions& options, const L
   return std::nullopt;
 }
 
-// An agent learns of the standby when it connects. A host that sleeps could not find it later.
+// An agent learns the list of controllers when it connects. A host that sleeps would keep the old
+// one.
 void wake_hosts(const Loaded& config) {
   std::this_thread::sleep_for(std::chrono::seconds{2});  // the controller has just started
   const std::string socket = config.drivers.tail_socket();
@@ -194,7 +195,13 @@ int remove_standby(const StandbyOptions& options) {
       "{} is no standby any more, but it still knows all secrets of the pool. To replace them, "
       "type: nemuri pool rotate-secrets\n",
       options.address);
-  return restart_controller("standby remove", options.config);
+  if (config->drivers.redis.url.find(options.address + ":") != std::string::npos)
+    std::puts(
+        "It also has a Redis of the pool. Give that to another machine then, or it learns the new "
+        "secrets.");
+  if (const int code = restart_controller("standby remove", options.config); code != 0) return code;
+  wake_hosts(*config);
+  return 0;
 }
 
 }  // namespace tools::cli
