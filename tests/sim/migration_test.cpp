@@ -141,7 +141,6 @@ TEST_CASE("overload: small VMs leave only when a small overload has lasted, and 
            "cpu: 60%}]}\n";
   };
   const std::vector<Override> fast{{"link.bandwidth_mb_s", "1250"},
-                                   {"link.encrypted", "false"},
                                    {"hosts.second.verify", "command"}};
   Pool passes{peak("105s"), fast}, lasts{peak("1h"), fast};
   passes.run_until(5min);

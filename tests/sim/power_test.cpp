@@ -14,7 +14,7 @@ constexpr Ucores kCore = 1'000'000;
 
 constexpr const char* kHosts = R"(
 length: 60s
-link: {bandwidth_mb_s: 100, encrypted: false}
+link: {bandwidth_mb_s: 100}
 hosts:
   - {name: one, role: server, cores: 2, capacity_cores: 1, memory: 4GiB}
   - {name: two, role: server, cores: 1, memory: 4GiB, asleep: true}
@@ -25,7 +25,7 @@ vms:
 
 constexpr const char* kTwoAwake = R"(
 length: 60s
-link: {bandwidth_mb_s: 100, encrypted: false}
+link: {bandwidth_mb_s: 100}
 hosts:
   - {name: one, role: server, cores: 1, memory: 4GiB}
   - {name: two, role: server, cores: 1, memory: 4GiB}

@@ -19,7 +19,7 @@ using reactor::Instant;
 // One VM too many for its warehouse node: one distribution, then it falls idle and returns.
 constexpr const char* kOneDistribution = R"(
 length: 120s
-link: {bandwidth_mb_s: 100, setup: 1s, downtime: 200ms, encrypted: false}
+link: {bandwidth_mb_s: 100, setup: 1s, downtime: 200ms}
 hosts:
   - {name: wh, role: warehouse, cores: 1, memory: 8GiB, overhead: 10%}
   - {name: s1, role: server, cores: 1, memory: 8GiB, overhead: 10%, asleep: true}

@@ -36,7 +36,7 @@ void read_link(Reading& in, const YAML::Node& node) {
   if (!node.IsMap()) return in.reader.fault(node.Mark(), "link", "is not a section");
   LinkModel& link = in.out.link;
   std::int64_t megabytes = 0;
-  bool encrypted = in.out.settings.migration.tls && !follows_paper(in.out.settings);
+  bool encrypted = false;
   const Table table{{"bandwidth_mb_s", Number{&megabytes, Measure::count, 1, kMaxMegabytes}},
                     {"usable", Number{&link.usable_pct, Measure::percent, 1, 100}},
                     {"encrypted", config::Flag{&encrypted}},
