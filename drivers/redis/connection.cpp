@@ -329,8 +329,13 @@ Result<Value> BlockingClient::ask(const Words& words, Duration may_block) {
 std::optional<Error> BlockingClient::ask(const Words& words, Duration may_block,
                                          const std::function<void(const redisReply&)>& read) {
   if (!connection_.up()) {
-    reactor::Timer limit{loop_, [this] { loop_.stop(); }};
-    limit.start(kOnceLimit);
+    constexpr Duration kStep{100};
+    reactor::Timer limit{loop_, [this, end = loop_.now() + kOnceLimit] {
+                           const bool is_final = connection_.endpoint().servers.size() == 1 &&
+                                                 is_refused_login(connection_.why_down());
+                           if (is_final || loop_.now() >= end) loop_.stop();
+                         }};
+    limit.start(kStep, kStep);
     loop_.run();
   }
   if (!connection_.up())
