@@ -4,6 +4,7 @@
 If srvN (10.0.0.N) connects, this program stops all processes of that container and cuts its network. A Wake-on-LAN packet
 for 52:54:00:00:00:0N continues it, and ends the connection.
 """
+import contextlib
 import os
 import select
 import signal
@@ -17,7 +18,8 @@ PORT = 9
 def send_to_all(pid, number):
     for process in subprocess.run(["pgrep", "--ns", pid, "--nslist", "pid", "."], capture_output=True, text=True,
                                   check=False).stdout.split():
-        os.kill(int(process), number)
+        with contextlib.suppress(ProcessLookupError):
+            os.kill(int(process), number)
 
 
 def set_link(name, state):
