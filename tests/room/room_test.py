@@ -6,6 +6,7 @@ NEMURI_ROOM_RELEASE=trixie plays it on another release of Debian. With NEMURI_RO
 """
 import atexit
 import concurrent.futures
+import contextlib
 import json
 import os
 import pathlib
@@ -42,6 +43,19 @@ def room(*words, **options):
 
 def on(host, commands, **options):
     return room("in", host, f"set -e; {commands}", **options)
+
+
+def stranger_reaches(host, port):
+    return room("lan", host, "bash", "-c", f"exec 3<>/dev/tcp/10.77.0.{host[-1]}/{port} && echo yes", check=False) == "yes\n"
+
+
+@contextlib.contextmanager
+def captured(host):
+    """Yields a file that gets the packets of migrations to this host. tcpdump ends with its input."""
+    with tempfile.TemporaryFile() as packets, subprocess.Popen(
+            [ROOM_TOOL, "lan", host, "sh", "-c", 'tcpdump -Ui "$PORT" -w - tcp dst portrange 49152-49215 & read _; kill $!'],
+            stdin=subprocess.PIPE, stdout=packets):
+        yield packets
 
 
 def together(*jobs):
@@ -149,16 +163,27 @@ class Room(unittest.TestCase):
             self.said(actor="host", name=host, to="awake")
         self.runs_well_on("srv2")
 
+    def test_2_the_pools_ports_are_closed_but_not_those_of_a_service(self):
+        listen = "systemd-run --slice={} systemd-socket-activate --accept -l 10.77.0.2:{} true"
+        on("srv2", f"{listen.format('system', 49214)}; {listen.format('machine', 49215)}")
+        soon(lambda: on("srv2", "ss -Hltn sport ge 49214 and sport le 49215").count("\n") == 2, "both listen")
+        self.assertEqual([stranger_reaches("srv2", port) for port in (16514, 49215, 49214)], [False, False, True])
+
     def test_3_doctor_finds_that_the_vm_can_move(self):
         report = on("srv1", quick_start(3))
         print(report)
         self.assertRegex(report, r"(?m)^vm1 +srv2 +(yes|precopy)")
 
     def test_4_the_planner_empties_srv2_while_apparmor_enforces(self):
-        on("srv1", quick_start(4))
-        self.forget_controller()
-        begun = self.said(actor="vm", name="vm1", text="leaves srv2, so that the host can sleep")
-        self.assertEqual(self.said(begun, actor="migration", name="vm1", to="complete")["from"], "copying")
+        with captured("srv1") as packets:
+            on("srv1", quick_start(4))
+            self.forget_controller()
+            begun = self.said(actor="vm", name="vm1", text="leaves srv2, so that the host can sleep")
+            self.assertEqual(self.said(begun, actor="migration", name="vm1", to="complete")["from"], "copying")
+            seen = os.pread(packets.fileno(), 1 << 30, 0)
+        self.assertGreater(len(seen), 20e6)
+        self.assertTrue(b"migration.nemuri.invalid" in seen)  # only TLS 1.2 shows a certificate
+        self.assertIsNone(re.search(b"Linux version|SeaBIOS|no_timer_check", seen))
         self.runs_well_on("srv1")
         self.assertRegex(on("srv1", "cat /proc/$(cat /run/libvirt/qemu/vm1.pid)/attr/current"), r"^libvirt-\S+ \(enforce\)")
 
@@ -200,6 +225,7 @@ class Room(unittest.TestCase):
         self.said(name="srv2", to="awake")
         self.assertFalse({"down", "damaged"} & {alert for alert, _, _ in self.alerts()})
         self.assertIn("pool default: paused", on("srv1", "nemuri status"))
+        self.assertEqual(on("srv2", "systemctl is-active nemuri-firewall"), "active\n")
 
     def test_9_an_overload_moves_it(self):
         room("order", "srv1", "vm1", "load", "100", "1")
@@ -208,6 +234,14 @@ class Room(unittest.TestCase):
         begun = self.said(actor="vm", name="vm1", text="srv1 is overloaded")
         self.said(begun, actor="migration", name="vm1", to="complete")
         self.runs_well_on("srv2")
+
+    def test_9_postcopy_works_where_only_qemu_has_userfaultfd(self):
+        if on("srv1", "sysctl -n vm.unprivileged_userfaultfd") == "1\n":
+            return self.assertLess(int(on("srv1", "virsh --version").split(".")[0]), 11)
+        on("srv1", "nemuri pool pause")
+        on("srv2", "virsh migrate --live --p2p --postcopy --timeout 1 --timeout-postcopy --migrateuri tcp://10.77.0.1 "
+                   "vm1 qemu+tls://10.77.0.1/system")
+        self.assertEqual(on("srv1", "virsh domstate vm1").strip(), "running")
 
 
 if __name__ == "__main__":
