@@ -371,6 +371,7 @@ check "srv1 refuses its certificate" eval "on srv1 'nft delete table inet nemuri
 check "but not its own" on srv1 'virsh -c qemu+tls://10.0.0.1/system list'
 check "srv3 is removed" eval "on srv1 'sed -i /^hosts:/d /etc/nemuri/conf.yaml; nemuri recover --yes --host-is-off srv3' && soon on srv1 'nemuri host remove srv3'"
 check "srv3 leaves" on srv3 'virsh destroy vm2; virsh undefine vm2; nemuri-agent --leave; virsh list; test -z "$(ss -ltn | grep :16514; nft list tables | grep nemuri)"'
+check "srv2 sleeps after the recovery" eval "on srv1 'virsh -c \$(nemuri uri) destroy vm2; nemuri pool resume' && soon shows '^srv2 .* asleep '"
 check "no removal while a fault in conf.yaml keeps hosts asleep" on srv1 'echo "typo: 1" >>/etc/nemuri/conf.yaml
   dpkg -r nemuri 2>&1 | grep "cannot wake"; sed -i /^typo/d /etc/nemuri/conf.yaml'
 check "the controller still runs" soon shows "^srv2 .* asleep "

@@ -114,7 +114,7 @@ TEST_CASE_FIXTURE(ProxyBench,
 
 TEST_CASE_FIXTURE(ProxyBench, "gate: an open connection of a newcomer ends with its invitation") {
   const Words apply{"SET", keys.application(), "{}"};
-  const std::string token = "0123" + credentials().certificate;
+  const std::string token = "0123" + drivers::pki::certificate_in(login("h1")[2]);
   ask_redis({"SET", keys.join(token), "{}"});
   Caller newcomer{port};
   REQUIRE(newcomer.ask({"AUTH", kNewcomer, token}) == "+OK\r\n");
