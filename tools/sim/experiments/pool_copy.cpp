@@ -106,7 +106,8 @@ drivers::sim::Scenario PoolCopy::scenario(reactor::Instant now, const actors::Po
   out.wall = real.history.local_time + now.time_since_epoch();
   out.settings = acting(real.settings);
   out.link.bytes_s = kBytesPerSecond;
-  if (out.settings.migration.tls) out.link.encrypt();
+  const auto encrypts = [](const auto& host) { return can_encrypt(host.second, host.second); };
+  if (out.settings.migration.tls && std::ranges::any_of(real.hosts, encrypts)) out.link.encrypt();
   std::map<actors::HostId, std::size_t> hosts;
   for (const actors::Host* host : hosts_to_copy(real)) {
     hosts.emplace(host->name(), out.hosts.size());
