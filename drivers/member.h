@@ -82,6 +82,9 @@ struct Welcome {
   }
 };
 
+/// Of the token in a line of `nemuri host add`. A password is longer.
+inline constexpr std::size_t kTokenLength = 96;
+
 struct Invitation {
   std::string host;
   std::string address{};                   ///< empty: the host finds it out

@@ -277,6 +277,7 @@ class Setup(unittest.TestCase):
         self.until(lambda: other.renew() and not other.admits("127.0.1.2"))
         self.assertEqual((self.judges(other, hostile), self.hosts()), ([False] * 3, ["srv2", "srv3"]))
         self.fails(hostile.renew(), "does not know this machine")
+        self.assertIn("are locked out: srv2\n", self.nemuri("doctor", "--limit", "1s").stdout)
 
     def test_the_firewall_follows_the_pool_and_its_setting(self):
         first = self.joined("srv2", "127.0.1.2")
@@ -304,6 +305,7 @@ class Setup(unittest.TestCase):
         ini = f"{awake.root}/etc/nemuri/agent.ini"
         write(ini, re.sub("(?m)^redis = .*", r"\g<0>,127.0.0.1:1,127.0.0.1:2", read(ini)))  # standbys that have stopped
         thief = Host(self.folder, "srv3", "127.0.1.9")
+        line = self.line("srv4")
         self.fails(self.nemuri("pool", "rotate-secrets"), "first stop the controller")
         for _ in range(2):
             old = secrets()
@@ -313,6 +315,8 @@ class Setup(unittest.TestCase):
             self.assertIn("new secrets", self.succeeds(awake.renew()))
             self.assertEqual(old & secrets(), set())
         self.assertEqual(self.judges(awake, asleep), [False] * 3)
+        self.assertRegex(self.nemuri("doctor", "--limit", "1s").stdout, "still trust the old secrets:.* srv3")
+        self.fails(Host(self.folder, "srv4", "127.0.1.4").type(line), "older than the pool's secrets")
         shutil.copytree(f"{asleep.root}/etc", f"{thief.root}/etc", dirs_exist_ok=True)
         shutil.copy(f"{awake.root}/etc/nemuri/pki/key.pem", f"{thief.root}/etc/nemuri/pki")  # it has the password, but not the key
         self.fails(thief.renew(), "does not know this machine")

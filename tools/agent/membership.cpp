@@ -140,6 +140,9 @@ struct Join {
       const auto sent = drivers::redis::ask_once(
           controller,
           {"SET", drivers::redis::Keys{pool}.application(), actors::json_text(application)});
+      if (!sent.ok() && sent.error().detail.starts_with("NOPERM"))
+        return Error{Errc::refused,
+                     std::string{"this line is older than the pool's secrets"} + kNewLine};
       if (!sent.ok()) return sent.error();
       std::this_thread::sleep_for(std::chrono::milliseconds{500});
       const auto answer = invitation();
@@ -181,9 +184,8 @@ std::optional<Join> parse_word(const std::string& word) {
   const std::size_t pool =
       token == std::string::npos || token == 0 ? std::string::npos : word.rfind('/', token - 1);
   auto controller = drivers::redis::parse_url(word.substr(0, pool), drivers::redis::kNewcomer);
-  constexpr std::size_t kTokenLength = 96;
   if (pool == std::string::npos || !controller.ok() || controller.value().servers.empty() ||
-      word.size() - token - 1 != kTokenLength)
+      word.size() - token - 1 != drivers::kTokenLength)
     return std::nullopt;
   Join out{std::move(controller).value(), word.substr(0, pool),
            word.substr(pool + 1, token - pool - 1)};
@@ -220,7 +222,8 @@ Result<Unit> take_new_secrets(const AgentSettings& settings, drivers::redis::End
                       : std::nullopt;
   if (!welcome)
     return Error{Errc::refused,
-                 "the controller does not know this machine; type there: nemuri host add " +
+                 "the controller does not know this machine; to join again, type `nemuri-agent "
+                 "--leave`, and there: nemuri host add " +
                      settings.host.text};
   if (auto done = install(welcome->certificates, welcome->access); !done.ok()) return done;
   std::puts("This host has the pool's new secrets.");

@@ -7,6 +7,7 @@
 #include "drivers/config/members.h"
 #include "drivers/openstack/cloud.h"
 #include "drivers/os/log.h"
+#include "drivers/redis/access.h"
 #include "drivers/redis/sentinels.h"
 #include "drivers/redis/server.h"
 #include "drivers/xml/domain_resources.h"
@@ -103,13 +104,24 @@ void add_advice_on_security(const Loaded& config, PoolSeen& pool) {
 std::vector<std::string> advice_on_setup(const Loaded& config) {
   const auto read = drivers::config::read_members(config.drivers.state_dir);
   const auto members = read.ok() ? read.value() : drivers::config::Members{};  // load() has checked
-  std::string with_bmc;
+  std::string with_bmc, locked_out, with_old_secrets;
   for (const actors::HostConfig& host : config.settings.hosts) {
+    const std::string password = drivers::redis::password_file(config.drivers.state_dir, host.name);
+    if (config.drivers.revoked.contains(host.name))
+      locked_out += " " + host.name.text;
+    else if (members.contains(host.name.text) && !drivers::redis::retired_secrets(password).empty())
+      with_old_secrets += " " + host.name.text;
     const auto member = members.find(host.name.text);
     if (member != members.end() && !member->second.bmc.empty() && !host.reads_power)
       with_bmc += " " + host.name.text;
   }
   std::vector<std::string> out;
+  if (!locked_out.empty())
+    out.push_back("These hosts are locked out:" + locked_out +
+                  "\n  fix: nemuri recover HOST; nemuri host remove HOST");
+  if (!with_old_secrets.empty())
+    out.push_back("These hosts still trust the old secrets:" + with_old_secrets +
+                  "\n  fix: nemuri wake --all");
   if (!with_bmc.empty())
     out.push_back("nemuri does not use the BMCs of:" + with_bmc +
                   "\n  fix: nemuri init --bmc-user USER --bmc-password-file FILE");

@@ -214,6 +214,9 @@ void Leader::take(Loaded config) {
     said += (said.empty() ? "" : "; ") + change.text;
     if (change.needs_restart) said += " (takes effect at the next start)";
   }
+  for (const actors::HostId& host : config.drivers.revoked)
+    if (!config_.drivers.revoked.contains(host))
+      said += (said.empty() ? "" : "; ") + host.text + " is locked out";
   if (said.empty()) said = "nothing changed";
   config.settings.pool = config_.settings.pool;
   config.settings.dry_run = config_.settings.dry_run;

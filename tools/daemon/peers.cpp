@@ -200,7 +200,7 @@ std::vector<std::pair<Peer, std::string>> Peers::controllers() const {
     for (const drivers::redis::HostPort& proxy : proxies())
       if (std::ranges::count(roster_.peers, to_string(proxy), &Peer::address) == 0)
         out.emplace_back(Peer{{}, to_string(proxy), {}},
-                         "it does not report; check nemuri there, or delete it from redis.listen");
+                         "it does not report; check nemuri there, or see nemuri standby remove");
   return out;
 }
 

@@ -132,7 +132,7 @@ void add_standby(CLI::App& app, int& exit_code) {
   CLI::App& remove = add_command(standby, kSetUp, "remove", "Removes a standby that has stopped",
                                  "Example: nemuri standby remove 10.0.0.2\n"
                                  "Changes conf.yaml, and restarts the controller.");
-  remove.add_option("address", options->address, "Its address in redis.listen")->required();
+  remove.add_option("address", options->address, "Its IP address, without the port")->required();
   on_pool(remove, exit_code, Needs::hosts, options, cli::remove_standby);
 }
 

@@ -55,6 +55,8 @@ bool cancel_invitations(const Loaded& config, const std::string& host) {
   if (!keys.ok()) return false;
   bool found = false;
   for (const drivers::redis::Value& key : keys.value().items) {
+    if (key.text.size() - key.text.rfind(':') - 1 != drivers::kTokenLength)
+      continue;  // an old password
     const auto saved = ask_redis(config, {"GET", key.text});
     drivers::Invitation invitation;
     if (saved.ok() && actors::from_json_text(saved.value().text, invitation) &&
@@ -152,7 +154,9 @@ int add_hosts(const MemberOptions& options) {
 
 int remove_host(const MemberOptions& options) {
   const auto config = load_config_as_service(options.config);
-  if (!config) return kBadUsage;
+  if (!config)
+    return fail("host remove", "the host keeps its access; correct this, and repeat the command",
+                kBadUsage);
   const std::string &name = options.hosts.front(), &state_dir = config->drivers.state_dir;
   const bool was_invited = cancel_invitations(*config, name);
   if (was_invited) fmt::print(stderr, "The line for {} no longer works.\n", name);

@@ -179,7 +179,8 @@ int remove_standby(const StandbyOptions& options) {
   std::vector<HostPort> all = listed.ok() ? listed.value().servers : std::vector<HostPort>{};
   if (std::erase_if(all, [&](const HostPort& one) { return one.host == options.address; }) == 0 ||
       all.empty())
-    return fail("standby remove", "redis.listen has no standby " + options.address, kBadUsage);
+    return fail("standby remove",
+                "name a standby of redis.listen by its IP address, without the port", kBadUsage);
   if (const auto plane = ask(config->drivers.tail_socket(), api::GetControllers{}); plane.ok())
     for (const api::ControllerStatus& one : plane.value().controllers)
       if (!one.name.empty() &&
