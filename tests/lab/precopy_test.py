@@ -44,7 +44,7 @@ class Ends(PoolTest):
         card = "/sys/devices/virtual/net/up0"
         for host in ("h1", "h2"):
             self.lab("in", host, "sh", "-c", f"cd {card} && mount -t tmpfs none {card} && cp address {card} && "
-                                             f"touch {card}/device && echo 25000 >{card}/speed")
+                                             f"touch {card}/device && echo 10000 >{card}/speed")
             self.addCleanup(self.restart_agent, host)
             self.addCleanup(self.lab, "in", host, "umount", card)
             self.restart_agent(host)
