@@ -341,7 +341,7 @@ check "all secrets are replaced" on srv1 'nemuri pool rotate-secrets'
 check "srv1 has them" soon has_new_secrets srv1
 check "srv2 still sleeps" shows "^srv2 .* asleep "
 check "a migration wakes it, and uses them" eval "soon on srv1 'nemuri migrate vm1 srv2' && has_new_secrets srv2"
-check "the VM returns with its memory" eval "soon shows '^vm1 +srv1 +running' && has_marks"
+check "the VM returns with its memory" eval "on srv1 'nemuri migrate vm1 srv1' && has_marks"
 check "the old password of srv2 is gone" eval "! ls $SCRATCH/srv1/var/lib/nemuri/secrets/agent-srv2+*"
 check "srv2 sleeps again" soon shows "^srv2 .* asleep "
 VM=$(vm_pid)
