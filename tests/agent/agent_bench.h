@@ -82,6 +82,7 @@ inline AgentSettings quick_settings(const TempFolder& folder) {
   settings.pool = "test";
   settings.version = "0";
   settings.libvirt = "test:///default";
+  settings.pid_folder = folder.file("none");  // so the agent polls libvirt
   settings.address = "10.0.0.1";
   settings.interval = Duration{100};
   settings.suspend_command = {folder.file("suspend")};

@@ -12,6 +12,6 @@ int main(int argc, char** argv) {
   settings.libvirt = "test://" + folder + "/node.xml";
   settings.address = "localhost";
   settings.proc = folder + "/proc";
-  settings.pid_folder = folder;
+  settings.pid_folder = folder + "/run";
   return tools::agent::run_agent(settings);
 }

@@ -18,6 +18,7 @@ constexpr int kVms = 50;
 /// One node of libvirt's test driver with 50 domains; their processes stand in a /proc of ours.
 void write_node(const TempFolder& folder) {
   std::ofstream node{folder.file("node.xml")};
+  std::filesystem::create_directory(folder.file("run"));
   node << "<node>";
   for (int i = 0; i < kVms; ++i) {
     const std::string name = "vm" + std::to_string(i);
@@ -25,7 +26,7 @@ void write_node(const TempFolder& folder) {
          << "<vcpu>1</vcpu><os><type>hvm</type></os><devices>"
          << "<disk type='network'><source protocol='rbd' name='p/" << name
          << "'/><target dev='vda'/></disk></devices></domain>";
-    std::ofstream{folder.file(name + ".pid")} << 1'000 + i;
+    std::ofstream{folder.file("run/" + name + ".pid")} << 1'000 + i;
     std::filesystem::create_directories(folder.file("proc/" + std::to_string(1'000 + i)));
     std::ofstream{folder.file("proc/" + std::to_string(1'000 + i) + "/stat")}
         << 1'000 + i << " (qemu) S 1 1 1 0 -1 4194560 1 0 0 0 5 5 0 0 20 0 4 0 900 1 1\n";
@@ -38,8 +39,14 @@ void write_node(const TempFolder& folder) {
 
 class Process {
  public:
-  Process(const TempFolder& folder, const std::string& redis) : pid_(fork()) {
+  /// libvirt logs each call of its API in `calls`, unless that is empty.
+  Process(const TempFolder& folder, const std::string& redis, const std::string& calls = {})
+      : pid_(fork()) {
     if (pid_ != 0) return;
+    if (!calls.empty()) {
+      setenv("LIBVIRT_LOG_FILTERS", "1:libvirt", 1);
+      setenv("LIBVIRT_LOG_OUTPUTS", ("1:file:" + calls).c_str(), 1);
+    }
     execl(NEMURI_AGENT_CHILD, "agent_child", folder.path.c_str(), redis.c_str(), nullptr);
     _exit(127);
   }
@@ -141,4 +148,20 @@ TEST_CASE("agent process: 50 VMs: at most 10 MB and 1 % of a core") {
   CHECK(per_mille <= 10);
   process.signal(SIGTERM);
   CHECK(process.wait(bench.loop, Duration{1'500}) == 0);
+}
+
+TEST_CASE("agent process: on an idle host it calls libvirt only after a change") {
+  ProcessBench bench;
+  const std::string log = bench.folder.file("calls");
+  auto calls = [&, before = std::int64_t{0}](std::size_t samples) mutable {
+    REQUIRE(bench.controller.wait([&] { return bench.controller.samples().size() >= samples; }));
+    std::ifstream lines{log};
+    const std::int64_t all = std::count(std::istreambuf_iterator{lines}, {}, '\n');
+    return all - std::exchange(before, all);
+  };
+  const Process process{bench.folder, bench.redis(), log};
+  CHECK(calls(8) > kVms);
+  CHECK(calls(16) == 0);
+  std::ofstream{bench.folder.file("run/vm7.xml")} << "changed";
+  CHECK(calls(19) > 0);
 }

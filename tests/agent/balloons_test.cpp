@@ -14,7 +14,7 @@ TEST_CASE("balloons: khugepaged leaves their holes open, but a dry run changes n
   settings.sys = settings.state_dir = kernel.sys();
   settings.libvirt = "test:///default";
   tools::agent::LocalLibvirt libvirt{running.loop, settings};
-  tools::agent::Balloons balloons{running.loop, settings, libvirt};
+  tools::agent::Balloons balloons{running.loop, settings, libvirt, [](const auto&) {}};
   const tools::agent::HostCounters full{.memory = tools::agent::read_size(settings).memory};
   tools::agent::DomainList domains(1);
   domains[0].guest = {vm_id("a"), kSize, actors::ports::own_size(kSize / 2)};

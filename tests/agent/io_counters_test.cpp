@@ -67,24 +67,24 @@ TEST_CASE_FIXTURE(Devices, "I/O: a host counts each disk once") {
 TEST_CASE("I/O: rates") {
   IoRate rate;
   rate.add({1s, {{"a", {100, 100, 100, 100}}, {"b", {500}}}});
-  CHECK(rate.if_newer_than(0s) == Io{});
+  CHECK(rate.at(1s) == Io{});
   SUBCASE("are the sum of all devices, until they are too old") {
     rate.add({3s, {{"a", {120, 140, 160, 180}}, {"b", {502}}}});
-    CHECK(rate.if_newer_than(2s) == Io{11, 20, 30, 40});
-    CHECK(rate.if_newer_than(4s) == Io{});
+    CHECK(rate.at(8s) == Io{11, 20, 30, 40});
+    CHECK(rate.at(9s) == Io{});
   }
   SUBCASE("do not jump when devices come and go") {
     rate.add({2s, {{"b", {505}}, {"c", {9'000}}}});
-    CHECK(rate.if_newer_than(0s) == Io{5});
+    CHECK(rate.at(1s) == Io{5});
   }
   SUBCASE("continue after a counter began again") {
     rate.add({2s, {{"a", {10}}, {"b", {505}}}});
-    CHECK(rate.if_newer_than(0s) == Io{5});
+    CHECK(rate.at(1s) == Io{5});
     rate.add({3s, {{"a", {30}}, {"b", {505}}}});
-    CHECK(rate.if_newer_than(0s) == Io{20});
+    CHECK(rate.at(1s) == Io{20});
   }
   SUBCASE("stay within what the controller accepts") {
     rate.add({1'001ms, {{"a", {INT64_MAX}}, {"b", {INT64_MAX}}}});
-    CHECK(rate.if_newer_than(0s) == Io{actors::kMaxAmount});
+    CHECK(rate.at(1s) == Io{actors::kMaxAmount});
   }
 }

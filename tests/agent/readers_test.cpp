@@ -59,16 +59,17 @@ TEST_CASE("/proc/meminfo: used is what is not available") {
 }
 
 TEST_CASE("/proc/PID/stat: a name with brackets and blanks: CPU and start are found") {
-  const auto cpu = process_cpu(process_stat("qemu (vm) 1", 50, 25, 9000), 100);
+  const auto cpu = process_counters(process_stat("qemu (vm) 1", 50, 25, 9000), 100);
   REQUIRE(cpu);
   CHECK(cpu->cpu_us == 750'000);
   CHECK(cpu->started == 9000);
+  CHECK(cpu->resident.count == 413 * getpagesize() / 1024);
 }
 
 TEST_CASE("/proc/PID/stat: a dead process or a cut text: none") {
-  CHECK(!process_cpu(process_stat("qemu", 50, 25, 9000, 'Z'), 100));
-  CHECK(!process_cpu("4711 (qemu) S 1 2 3", 100));
-  CHECK(!process_cpu("", 100));
+  CHECK(!process_counters(process_stat("qemu", 50, 25, 9000, 'Z'), 100));
+  CHECK(!process_counters("4711 (qemu) S 1 2 3", 100));
+  CHECK(!process_counters("", 100));
 }
 
 TEST_CASE("cgroup: v1: usage in nanoseconds, memory without droppable file pages") {
@@ -119,29 +120,43 @@ TEST_CASE("host reader: with a cgroup: CPU and capacity are the cgroup's, not th
   CHECK(read_size(settings).capacity.count == 800);
 }
 
-TEST_CASE("process reader: number reused by another process: not taken for the domain") {
+TEST_CASE("process reader: finds a domain's process, its vCPUs and its cgroup") {
   const TempFolder folder;
-  const actors::VmId vm = vm_id("00000000-0000-0000-0000-000000000001");
-  DomainList domains(1);
-  domains[0].vm = vm;
-  domains[0].name = "web 1";
-  ProcessReader reader{folder.file("proc"), folder.file("run")};
-  CHECK(reader.read(domains).empty());
+  AgentSettings settings;
+  settings.proc = folder.file("proc");
+  settings.sys = folder.file("sys");
+  settings.pid_folder = folder.file("run");
+  ProcessReader reader{settings, "web 1"};
+  CHECK(!reader.read(2));
 
   write(folder.file("run/web 1.pid"), "4711");
   write(folder.file("proc/4711/stat"), process_stat("qemu", 10, 10, 100));
-  CHECK(reader.read(domains).at(vm).cpu_us == 200'000);
+  CHECK(reader.read(2).value().cpu_us == 200'000);
   for (const std::string thread : {"4711", "4712", "4713"}) {
     write(folder.file("proc/4711/task/" + thread + "/comm"),
           thread == "4711" ? "qemu\n" : "CPU 0/KVM\n");
     write(folder.file("proc/4711/task/" + thread + "/schedstat"), "9000000 2000000 17\n");
   }
-  domains[0].vcpus = 2;
-  CHECK(reader.read(domains).at(vm).wait_us == 4'000);
-  std::filesystem::remove(folder.file("run/web 1.pid"));  // libvirtd is gone: the last known one
-  CHECK(reader.read(domains).size() == 1);
-  write(folder.file("proc/4711/stat"), process_stat("bash", 10, 10, 777));
-  CHECK(reader.read(domains).empty());
+  write(folder.file("proc/4711/cgroup"), "0::/machine.slice/web.scope/libvirt/emulator\n");
+  write(folder.file("sys/fs/cgroup/machine.slice/web.scope/libvirt/emulator/cpu.stat"),
+        "usage_usec 7\n");
+  write(folder.file("sys/fs/cgroup/machine.slice/web.scope/libvirt/cpu.stat"),
+        "usage_usec 234567\n");
+  const ProcessCounters running = reader.read(2).value();
+  CHECK(running.wait_us == 4'000);
+  CHECK(running.cpu_us == 234'567);
+
+  SUBCASE("it goes on without the pid file") {
+    std::filesystem::remove(folder.file("run/web 1.pid"));
+    CHECK(reader.read(2));
+  }
+  SUBCASE("another process with its number does not count, but the next start does") {
+    write(folder.file("proc/4711/stat"), process_stat("bash", 10, 10, 777));
+    CHECK(!reader.read(2));
+    write(folder.file("run/web 1.pid"), "4800");
+    write(folder.file("proc/4800/stat"), process_stat("qemu", 1, 1, 900));
+    CHECK(reader.read(2).value().cpu_us == 20'000);
+  }
 }
 
 TEST_CASE("terminals: somebody typed there a moment ago, or long ago") {

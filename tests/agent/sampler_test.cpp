@@ -12,24 +12,16 @@ namespace {
 
 const actors::VmId kWeb = vm_id("web"), kDb = vm_id("db");
 
-DomainCounters domain(const actors::VmId& vm, std::int64_t cpu_us) {
-  DomainCounters counters;
-  counters.vm = vm;
-  counters.name = vm.text();
-  counters.vcpus = 2;
-  counters.memory = {1000};
-  counters.cpu_us = cpu_us;
-  return counters;
+DomainCounters domain(const actors::VmId& vm, std::int64_t cpu_us, std::int64_t started = 77) {
+  return {.vm = vm,
+          .name = vm.text(),
+          .vcpus = 2,
+          .process = ProcessCounters{.started = started, .cpu_us = cpu_us, .resident = {1000}}};
 }
 
-Reading reading(std::int64_t t_ms, std::int64_t cpu_us, std::optional<DomainList> domains) {
-  Reading reading;
-  reading.t = Duration{t_ms};
-  reading.wall = Duration{1'700'000'000'000 + t_ms};
-  reading.host.cpu_us = cpu_us;
-  reading.host.memory = {5000};
-  reading.domains = std::move(domains);
-  return reading;
+Reading reading(std::int64_t t_ms, std::int64_t cpu_us, DomainList domains) {
+  std::ranges::sort(domains, {}, &DomainCounters::vm);
+  return {Duration{t_ms}, Duration{1'700'000'000'000 + t_ms}, {cpu_us, {5000}}, std::move(domains)};
 }
 
 const actors::ports::VmSample* find(const HostSample& sample, const actors::VmId& vm) {
@@ -60,22 +52,18 @@ TEST_CASE("sampler: two readings: what was used in between, in thousandths of a 
   CHECK(find(*sample, kWeb)->vcpus == 2);
 }
 
-TEST_CASE("sampler: the CPU that a VM waits for comes from its process, also if libvirt is late") {
+TEST_CASE("sampler: the CPU that a VM waits for is at most that of its vCPUs") {
   Sampler sampler;
   std::int64_t t_ms = 0;
-  const auto waits = [&](std::int64_t wait_us, bool late = false, std::int64_t started = 77) {
-    const DomainCounters web = domain(kWeb, t_ms);
-    Reading next = reading(t_ms += 1'000, 0, late ? std::nullopt : std::optional{DomainList{web}});
-    next.processes[kWeb] = {started, t_ms, wait_us};
-    const auto sample = sampler.take(next);
+  const auto waits = [&](std::int64_t wait_us) {
+    DomainCounters web = domain(kWeb, t_ms);
+    web.process->wait_us = wait_us;
+    const auto sample = sampler.take(reading(t_ms += 1'000, 0, {web}));
     return sample ? find(*sample, kWeb)->use.cpu_wait.count : -1;
   };
   CHECK(waits(5'000'000) == -1);
   CHECK(waits(5'300'000) == 300);
-  CHECK(waits(6'000'000, true) == 700);
-  CHECK(waits(6'100'000) == 100);
-  CHECK(waits(90'000'000) == 2'000);  // it has two vCPUs
-  CHECK(waits(91'000'000, false, 78) == 0);
+  CHECK(waits(90'000'000) == 2'000);
 }
 
 TEST_CASE("sampler: a VM that is new: left out of its first second, so no burst of its arrival") {
@@ -91,62 +79,14 @@ TEST_CASE("sampler: a VM that is new: left out of its first second, so no burst 
   CHECK(find(*second, kDb)->use.cpu.count == 100);
 }
 
-TEST_CASE("sampler: a counter that went back: left out for one second") {
+TEST_CASE("sampler: a VM whose process is another one, or is gone, is left out") {
   Sampler sampler;
-  (void)sampler.take(reading(1'000, 0, DomainList{domain(kWeb, 9'000'000)}));
-  CHECK(sampler.take(reading(2'000, 0, DomainList{domain(kWeb, 50'000)}))->vms.empty());
-  CHECK(find(*sampler.take(reading(3'000, 0, DomainList{domain(kWeb, 350'000)})), kWeb)
-            ->use.cpu.count == 300);
-}
-
-TEST_CASE("sampler: libvirt late: CPU by the process, and nothing is counted twice after") {
-  Sampler sampler;
-  const auto with_process = [](Reading reading, std::int64_t cpu_us) {
-    reading.processes[kWeb] = {77, cpu_us};
-    return reading;
-  };
-  (void)sampler.take(with_process(reading(1'000, 0, DomainList{domain(kWeb, 1'000'000)}), 500'000));
-  const auto late = sampler.take(with_process(reading(2'000, 0, {}), 900'000));
-  REQUIRE(find(*late, kWeb) != nullptr);
-  CHECK(find(*late, kWeb)->use.cpu.count == 400);
-  CHECK(find(*late, kWeb)->use.memory.count == 1000);
-  const auto back =
-      sampler.take(with_process(reading(3'000, 0, DomainList{domain(kWeb, 1'700'000)}), 1'200'000));
-  CHECK(find(*back, kWeb)->use.cpu.count == 300);  // the process's third second, not libvirt's two
-  const auto after =
-      sampler.take(with_process(reading(4'000, 0, DomainList{domain(kWeb, 1'900'000)}), 9'000'000));
-  CHECK(find(*after, kWeb)->use.cpu.count == 200);  // libvirt's again
-}
-
-TEST_CASE("sampler: libvirt late: a VM whose process is gone or another one is left out") {
-  Sampler sampler;
-  Reading first = reading(1'000, 0, DomainList{domain(kWeb, 0)});
-  first.processes[kWeb] = {77, 0};
-  (void)sampler.take(first);
-  Reading second = reading(2'000, 0, {});
-  second.processes[kWeb] = {78, 100'000};
-  CHECK(sampler.take(second)->vms.empty());
-  CHECK(sampler.take(reading(3'000, 0, {}))->vms.empty());
-}
-
-TEST_CASE("sampler: a domain busy with a job: its memory is what it was before") {
-  Sampler sampler;
-  (void)sampler.take(reading(1'000, 0, DomainList{domain(kWeb, 1'000)}));
-  DomainCounters busy = domain(kWeb, 2'000);
-  busy.memory = {};
-  busy.max_memory = {4'096};
-  const auto without = sampler.take(reading(2'000, 0, DomainList{busy}));
-  CHECK(find(*without, kWeb)->use.memory.count == 1000);
-}
-
-TEST_CASE("sampler: a domain whose memory was never measured counts with its maximum") {
-  Sampler sampler;
-  DomainCounters arriving = domain(kWeb, 0);
-  arriving.memory = {};
-  arriving.max_memory = {4'096};
-  (void)sampler.take(reading(1'000, 0, DomainList{arriving}));
-  const auto sample = sampler.take(reading(2'000, 0, DomainList{arriving}));
-  CHECK(find(*sample, kWeb)->use.memory.count == 4'096);
+  (void)sampler.take(reading(1'000, 0, {domain(kWeb, 9'000'000)}));
+  CHECK(sampler.take(reading(2'000, 0, {domain(kWeb, 50'000, 78)}))->vms.empty());
+  const auto again = sampler.take(reading(3'000, 0, {domain(kWeb, 350'000, 78)}));
+  CHECK(again->vms.at(0).use.cpu.count == 300);
+  CHECK(again->vms.at(0).use.memory.count == 1000);
+  CHECK(sampler.take(reading(4'000, 0, {{.vm = kWeb, .name = "web"}}))->vms.empty());
 }
 
 TEST_CASE("sampler: forget: what was before a sleep is not compared; seq goes on") {
@@ -162,19 +102,6 @@ TEST_CASE("sampler: a reading in the same millisecond: no sample") {
   Sampler sampler;
   (void)sampler.take(reading(1'000, 0, DomainList{}));
   CHECK(!sampler.take(reading(1'000, 10, DomainList{})));
-}
-
-TEST_CASE("sampler: libvirt is always late: its VMs are measured by their processes") {
-  Sampler sampler;
-  std::optional<HostSample> sample;
-  for (std::int64_t second = 1; second <= 3; ++second) {
-    Reading late = reading(second * 1'000, 0, std::nullopt);
-    late.processes[kWeb] = {77, second * 250'000};
-    sample = sampler.take(late);
-    sampler.meet({domain(kWeb, 0)});
-  }
-  REQUIRE(find(*sample, kWeb) != nullptr);
-  CHECK(find(*sample, kWeb)->use.cpu.count == 250);
 }
 
 TEST_CASE("sampler: a host stalls if it swaps much, or if programs wait long for memory") {

@@ -25,7 +25,7 @@ using actors::ports::ReplyKind;
 using reactor::Duration;
 using reactor::Result;
 
-constexpr Duration kInventoryLimit{5'000}, kInventoryAgain{1'000};
+constexpr Duration kInventoryLimit{600'000}, kInventoryIsLate{5'000}, kInventoryAgain{1'000};
 constexpr Duration kForeignSleep{1'000};  ///< a larger jump of BOOTTIME means a sleep
 constexpr Duration kStartLimit{120'000};
 constexpr int kStartEvery = 30, kStartTries = 10;  ///< every 30 sampling intervals
@@ -44,15 +44,18 @@ Agent::Agent(reactor::Loop& loop, AgentSettings settings, const drivers::redis::
       validator_(boot),
       suspend_(settings_.ack_limit),
       libvirt_(loop, settings_),
+      domains_(loop, settings_, libvirt_,
+               {[this] {
+                  watch_.note_change();
+                  look_at_inventory_if_due();
+                },
+                [this] { look_at_inventory(); }}),  // libvirt may have a new UUID
       sleeper_(loop, settings_),
       outbox_([this](const Words& words, drivers::redis::ReplyDone done) {
         redis_.command(words, std::move(done));
       }),
-      sampling_(loop, settings_, libvirt_,
-                {[this](HostSample sample) { have_sample(std::move(sample)); },
-                 [this](const DomainList& domains) { have_domains(domains); },
-                 [this] { look_at_inventory(); },  // libvirt may have a new UUID
-                 std::bind_front(&Balloons::take, &balloons_)}),
+      sampling_(loop, settings_, domains_, balloons_,
+                [this](HostSample sample) { have_sample(std::move(sample)); }),
       redis_(loop, endpoint, {[this] { connected(); }, [this](const auto&) { outbox_.down(); }}),
       commands_(loop, redis_, keys_.commands(settings_.host),
                 {[this](std::int64_t epoch) {
@@ -71,6 +74,9 @@ Agent::Agent(reactor::Loop& loop, AgentSettings settings, const drivers::redis::
   info_.migration_address = settings_.migration_address;
   info_.version = settings_.version;
   look_at_inventory();
+  loop_.after(kInventoryIsLate, [this] {
+    if (!watch_.known() && !awaits_libvirt_) look_at_inventory();  // its failure is logged
+  });
 }
 
 // ---- Redis is connected
@@ -97,7 +103,7 @@ void Agent::look_at_inventory() {
 void Agent::have_inventory(const Result<Inventory>& inventory) {
   const bool first = !watch_.known();
   if (!inventory.ok()) {
-    if (!first) return;  // have_domains() asks again in a second
+    if (!first) return;  // it is still due at the next sample
     if (!std::exchange(awaits_libvirt_, true))
       drivers::log::warn("waiting for libvirt, which may need a minute to probe QEMU: {}",
                          inventory.error().detail);
@@ -149,20 +155,20 @@ bool Agent::set_uses(VmUses uses) {
   return std::exchange(info_.uses, uses) != uses;
 }
 
-void Agent::have_domains(const DomainList& domains) {
-  huge_pages_.take(domains);
-  if (watch_.due(loop_.now(), domains)) look_at_inventory();
+void Agent::look_at_inventory_if_due() {
+  if (watch_.known() && watch_.due(loop_.now(), domains_.domains())) look_at_inventory();
 }
 
 void Agent::have_sample(HostSample sample) {
   sample.host = info_.host;
   sample.boot = info_.boot;
   sample.revision = info_.revision;
-  balloons_.complete(sample);
   dirty_meters_.complete(sample);
   if (sample.seq % actors::ports::kInfoEvery == 0) outbox_.put_info(write_info(keys_, info_));
   outbox_.put_sample(write_sample(keys_, sample));
-  if (!info_.uses.empty() && sample.seq % kUsesEvery == 0) look_at_inventory();
+  huge_pages_.take(domains_.domains());
+  look_at_inventory_if_due();
+  if (!info_.uses.empty() && sample.seq % (kUsesEvery * watch_.stretch()) == 0) look_at_inventory();
   notice_foreign_sleep();
 }
 

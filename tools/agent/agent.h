@@ -47,7 +47,7 @@ class Agent {
   void start_unmanaged_later(int tries_left);
   actors::ports::HostFacts facts() const;
   bool set_uses(VmUses uses);
-  void have_domains(const DomainList& domains);
+  void look_at_inventory_if_due();
   void have_sample(actors::ports::HostSample sample);
   void notice_foreign_sleep();
 
@@ -88,7 +88,8 @@ class Agent {
   InventoryWatch watch_{settings_.inventory_every};
   actors::agent::SuspendMachine suspend_;
   LocalLibvirt libvirt_;
-  Balloons balloons_{loop_, settings_, libvirt_};
+  DomainWatch domains_;
+  Balloons balloons_{loop_, settings_, libvirt_, [this](const auto& vm) { domains_.touch(vm); }};
   DirtyMeters dirty_meters_{loop_, libvirt_};
   HugePages huge_pages_{loop_, settings_};
   Sleeper sleeper_;

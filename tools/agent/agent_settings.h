@@ -33,7 +33,7 @@ struct AgentSettings {
   std::string wake_device;  ///< network interface that must have Wake-on-LAN on; empty: no check
   std::string bus;          ///< D-Bus address of logind; empty: the system bus
   reactor::Duration interval{1'000};
-  /// How often the agent reads the VMs' definitions and the host's facts. Only tests change it.
+  /// See InventoryWatch. Only tests change it.
   reactor::Duration inventory_every{30'000};
   reactor::Duration ack_limit{10'000};     ///< time for the controller's ack of going_down
   reactor::Duration look_limit{5'000};     ///< time for libvirt to list the domains

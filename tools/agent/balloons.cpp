@@ -64,9 +64,11 @@ reactor::Result<reactor::Unit> change_memory(virConnectPtr connection, const Mem
   return reactor::Error{reactor::Errc::refused, virGetLastErrorMessage()};
 }
 
-Balloons::Balloons(reactor::Loop& loop, const AgentSettings& settings, LocalLibvirt& libvirt)
+Balloons::Balloons(reactor::Loop& loop, const AgentSettings& settings, LocalLibvirt& libvirt,
+                   std::function<void(const actors::VmId&)> changed)
     : loop_(loop),
       libvirt_(libvirt),
+      changed_(std::move(changed)),
       state_dir_(settings.state_dir),
       khugepaged_(settings.cgroup.empty() ? settings.sys + kMaxPtesNone : ""),
       ram_(read_size(settings).memory) {
@@ -121,6 +123,7 @@ void Balloons::carry_out(const actors::agent::MemoryActions& actions) {
 void Balloons::finish(const MemoryAction& action, const reactor::Result<reactor::Unit>& result) {
   using enum MemoryAction::Kind;
   busy_.erase({action.vm, action.kind});
+  changed_(action.vm);
   if (action.kind == set_size && !result.ok()) manager_.refused(action.vm);
   if ((action.kind == resume && result.ok()) || (action.kind == pause && !result.ok()))
     mark_paused(action.vm, false);

@@ -10,7 +10,9 @@ namespace tools::agent {
 
 class Balloons {
  public:
-  Balloons(reactor::Loop& loop, const AgentSettings& settings, LocalLibvirt& libvirt);
+  /// `changed` gets each VM that was told something.
+  Balloons(reactor::Loop& loop, const AgentSettings& settings, LocalLibvirt& libvirt,
+           std::function<void(const actors::VmId&)> changed);
 
   void follow(actors::ports::MemoryPlan plan) { manager_.follow(loop_.now(), std::move(plan)); }
   void take(const HostCounters& host, const DomainList& domains);
@@ -18,6 +20,7 @@ class Balloons {
   void complete(actors::ports::HostSample& sample) const;
   /// See MemoryManager::hand_back(). Wait until is_idle() afterwards.
   void hand_back();
+  bool is_active() const { return manager_.is_active(); }
   bool is_idle() const { return busy_.empty(); }
 
  private:
@@ -29,6 +32,7 @@ class Balloons {
 
   reactor::Loop& loop_;
   LocalLibvirt& libvirt_;
+  const std::function<void(const actors::VmId&)> changed_;
   const std::string state_dir_;
   std::string khugepaged_;  ///< the file for keep_holes_open(); empty: nothing to do
   const actors::Kib ram_;

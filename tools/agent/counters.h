@@ -19,24 +19,26 @@ struct HostCounters {
   std::int64_t pages_swapped_out = 0;
 };
 
-/// The counters of one active domain in libvirt's bulk statistics. Missing figures are 0 or none.
+/// The counters of a domain's process. If `started` differs, it is another process.
+struct ProcessCounters {
+  std::int64_t started = 0;  ///< clock ticks after boot
+  std::int64_t cpu_us = 0;
+  std::int64_t wait_us = 0;  ///< how long its vCPUs were ready, but had no core
+  actors::Kib resident{};
+};
+
+/// One active domain. Only `process` is read each second.
 struct DomainCounters {
   actors::VmId vm;
   std::string name;
   std::int32_t vcpus = 0;
-  actors::Kib max_memory, memory;
-  std::optional<std::int64_t> cpu_us;
   bool has_migrated = false;  ///< it runs here after a migration, and has all its memory
   actors::agent::GuestReading guest{};
+  std::optional<ProcessCounters> process{};  ///< none: it was not found
+  actors::ports::Io io{};
 };
 
+/// Sorted by UUID.
 using DomainList = std::vector<DomainCounters>;
-
-/// CPU time of a domain's process. If `started` differs, it is another process with the same PID.
-struct ProcessCpu {
-  std::int64_t started = 0;  ///< clock ticks after boot
-  std::int64_t cpu_us = 0;
-  std::int64_t wait_us = 0;  ///< how long its vCPUs were ready, but had no core
-};
 
 }  // namespace tools::agent

@@ -1,8 +1,11 @@
 #include "tools/agent/host_reader.h"
 
+#include <fcntl.h>
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
+#include <bit>
 #include <utility>
 
 #include "actors/base/text.h"
@@ -62,6 +65,27 @@ void read_pressure(const std::string& proc, HostCounters& counters) {
   counters.pages_swapped_out = value_of(text_of(proc + "/vmstat"), "pswpout").value_or(0);
 }
 
+reactor::Fd open_counters(const std::string& path) {
+  return reactor::Fd{open(path.c_str(), O_RDONLY | O_CLOEXEC)};
+}
+
+using CounterText = std::array<char, 1'024>;
+
+/// Returns the beginning of the file. Empty: its process or cgroup is gone.
+std::string_view read_again(const reactor::Fd& file, CounterText& into) {
+  const ssize_t size = file.get() < 0 ? 0 : pread(file.get(), into.data(), into.size(), 0);
+  return {into.data(), static_cast<std::size_t>(std::max<ssize_t>(size, 0))};
+}
+
+// libvirt puts QEMU's main thread into the cgroup `emulator`, below that of the domain.
+reactor::Fd open_domain_cgroup(const std::string& sys, std::string_view cgroups) {
+  constexpr std::string_view kUnified = "0::", kEmulator = "/emulator";
+  const std::string_view line = next_line(cgroups);
+  if (!line.starts_with(kUnified) || !line.ends_with(kEmulator)) return reactor::Fd{};
+  return open_counters(sys + "/fs/cgroup" + std::string{line.substr(kUnified.size())} +
+                       "/../cpu.stat");
+}
+
 std::optional<Memory> machine_memory(const AgentSettings& settings) {
   return memory_use(text_of(settings.proc + "/meminfo"));
 }
@@ -87,14 +111,21 @@ std::optional<Memory> memory_use(std::string_view meminfo) {
 
 // The second field is the program's name in brackets, and it can contain any character. So this
 // reads the fields after the last bracket.
-std::optional<ProcessCpu> process_cpu(std::string_view stat, std::int64_t ticks_per_second) {
+std::optional<ProcessCounters> process_counters(std::string_view stat,
+                                                std::int64_t ticks_per_second) {
   const auto bracket = stat.rfind(')');
   if (bracket == stat.npos) return std::nullopt;
   std::string_view rest = stat.substr(bracket + 1);
   if (const auto state = next_word(rest); state == "Z" || state == "X") return std::nullopt;
-  const auto fields = numbers(rest);  // from field 4 of proc(5) on: 14 utime, 15 stime, 22 start
-  if (fields.size() < 19) return std::nullopt;
-  return ProcessCpu{fields[18], (fields[10] + fields[11]) * (1'000'000 / ticks_per_second)};
+  std::array<std::string_view, 21> fields;  // from field 4 of proc(5) on
+  std::ranges::generate(fields, [&] { return next_word(rest); });
+  if (fields.back().empty()) return std::nullopt;
+  const auto field = [&](std::size_t n) { return actors::to_number(fields.at(n - 4)).value_or(0); };
+  constexpr std::size_t kUserTime = 14, kSystemTime = 15, kStartTime = 22, kResidentPages = 24;
+  return ProcessCounters{
+      .started = field(kStartTime),
+      .cpu_us = (field(kUserTime) + field(kSystemTime)) * (1'000'000 / ticks_per_second),
+      .resident = {field(kResidentPages) * (getpagesize() / 1'024)}};
 }
 
 std::optional<CgroupUse> read_cgroup(const std::string& folder) {
@@ -111,55 +142,47 @@ std::optional<CgroupUse> read_cgroup(const std::string& folder) {
   return use;
 }
 
-ProcessReader::ProcessReader(std::string proc, std::string pid_folder)
-    : proc_(std::move(proc)), pid_folder_(std::move(pid_folder)) {}
-
-std::map<actors::VmId, ProcessCpu> ProcessReader::read(const DomainList& domains) {
-  std::map<actors::VmId, Process> known;
-  std::map<actors::VmId, ProcessCpu> found;
-  for (const DomainCounters& domain : domains) {
-    const auto last = known_.find(domain.vm);
-    auto process = read_one(domain.name, last == known_.end() ? nullptr : &last->second);
-    if (!process) continue;
-    read_wait(*process, domain.vcpus);
-    found.emplace(domain.vm, process->cpu);
-    known.emplace(domain.vm, *std::move(process));
+// The cgroup also counts the kernel's threads for the domain's network cards. The second number of
+// `schedstat` is the thread's wait in ns.
+std::optional<ProcessCounters> ProcessReader::read(std::int32_t vcpus) {
+  CounterText text;
+  auto out = process_counters(read_again(stat_, text), sysconf(_SC_CLK_TCK));
+  if (!out || out->started != started_) out = find_process();
+  if (!out) return out;
+  if (std::ssize(vcpus_) != vcpus) find_threads(vcpus);
+  out->cpu_us = value_of(read_again(cgroup_, text), "usage_usec").value_or(out->cpu_us);
+  for (const reactor::Fd& thread : vcpus_) {
+    std::string_view times = read_again(thread, text);
+    next_word(times);
+    out->wait_us += actors::to_number(next_word(times)).value_or(0) / 1'000;
   }
-  known_ = std::move(known);
-  return found;
+  return out;
 }
 
-// Tries the known PID first, because the pid file may be gone while libvirtd is down. If the start
-// time differs, another process has reused the PID. A pid file that still has that PID is outdated.
-std::optional<ProcessReader::Process> ProcessReader::read_one(const std::string& name,
-                                                              const Process* known) const {
-  if (known != nullptr) {
-    const auto cpu = read_process(known->pid);
-    if (cpu && cpu->started == known->cpu.started) return Process{known->pid, *cpu, known->vcpus};
-  }
-  const auto pid = read_number(pid_folder_ + "/" + name + ".pid").value_or(0);
-  if (pid == 0 || (known != nullptr && pid == known->pid)) return std::nullopt;
-  const auto cpu = read_process(pid);
-  return cpu ? std::optional{Process{pid, *cpu}} : std::nullopt;
+// A pid file that still names our ended process is outdated.
+std::optional<ProcessCounters> ProcessReader::find_process() {
+  const auto pid = read_number(settings_.pid_folder + '/' + name_ + ".pid").value_or(0);
+  if (pid == 0 || std::exchange(pid_, pid) == pid) return std::nullopt;
+  CounterText text;
+  stat_ = open_counters(folder() + "/stat");
+  const auto out = process_counters(read_again(stat_, text), sysconf(_SC_CLK_TCK));
+  started_ = out ? out->started : -1;
+  vcpus_.clear();
+  searches_ = 0;
+  return out;
 }
 
-// QEMU names a vCPU's thread "CPU 0/KVM". The second number of `schedstat` is its wait in ns.
-void ProcessReader::read_wait(Process& process, std::int32_t vcpus) const {
-  if (std::ssize(process.vcpus) != vcpus) {
-    const std::string threads = proc_ + '/' + std::to_string(process.pid) + "/task/";
-    process.vcpus.clear();
-    for (const std::string& thread : names_in(threads))
-      if (first_word(threads + thread + "/comm") == "CPU")
-        process.vcpus.push_back(threads + thread + "/schedstat");
-  }
-  for (const std::string& file : process.vcpus)
-    if (const auto times = numbers(text_of(file)); times.size() > 1)
-      process.cpu.wait_us += times[1] / 1'000;
-}
-
-std::optional<ProcessCpu> ProcessReader::read_process(std::int64_t pid) const {
-  const auto text = read_file(proc_ + "/" + std::to_string(pid) + "/stat");
-  return process_cpu(text.value_or(""), sysconf(_SC_CLK_TCK));
+// QEMU names a vCPU's thread "CPU 0/KVM", but an emulated domain may have no such threads. So the
+// pauses between searches double. Once a vCPU exists, libvirt has put QEMU into its cgroup.
+void ProcessReader::find_threads(std::int32_t vcpus) {
+  if (!std::has_single_bit(++searches_)) return;
+  cgroup_ = open_domain_cgroup(settings_.sys, text_of(folder() + "/cgroup"));
+  const std::string threads = folder() + "/task/";
+  vcpus_.clear();
+  for (const std::string& thread : names_in(threads))
+    if (first_word(threads + thread + "/comm") == "CPU")
+      vcpus_.push_back(open_counters(threads + thread + "/schedstat"));
+  if (std::ssize(vcpus_) == vcpus) searches_ = 0;
 }
 
 reactor::Result<HostCounters> read_host(const AgentSettings& settings) {

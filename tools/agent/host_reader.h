@@ -1,13 +1,12 @@
 // Reads the counters of the host and of its VMs' processes, from /proc and from cgroups.
 #pragma once
 
-#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
-#include "reactor/result.h"
+#include "reactor/fd.h"
 #include "tools/agent/agent_settings.h"
 #include "tools/agent/counters.h"
 
@@ -26,29 +25,28 @@ struct HostSize {
 /// memory is the smaller of RAM and the cgroup's limit.
 HostSize read_size(const AgentSettings& settings);
 
-/// Reads from the processes of domains how long their vCPUs wait. On a full host, libvirt would
-/// tell that too late. Also reads their CPU time, for the time when libvirt does not answer.
-///
-/// libvirt writes the PID of each domain into a file. Source: libvirt.md §3.
+/// Reads the counters of one domain's process. It keeps the files open, because opening them costs
+/// more than reading. libvirt writes the PID of each domain into a file. Source: libvirt.md §3.
 class ProcessReader {
  public:
-  ProcessReader(std::string proc, std::string pid_folder);
+  /// `settings` must outlive this object.
+  ProcessReader(const AgentSettings& settings, std::string name)
+      : settings_(settings), name_(std::move(name)) {}
 
-  /// Returns the CPU time of each domain whose process can be found.
-  std::map<actors::VmId, ProcessCpu> read(const DomainList& domains);
+  /// None: the process cannot be found.
+  std::optional<ProcessCounters> read(std::int32_t vcpus);
 
  private:
-  struct Process {
-    std::int64_t pid = 0;
-    ProcessCpu cpu;
-    std::vector<std::string> vcpus{};  ///< the file `schedstat` of each vCPU's thread
-  };
-  void read_wait(Process& process, std::int32_t vcpus) const;
-  std::optional<Process> read_one(const std::string& name, const Process* known) const;
-  std::optional<ProcessCpu> read_process(std::int64_t pid) const;
+  std::optional<ProcessCounters> find_process();
+  void find_threads(std::int32_t vcpus);
+  std::string folder() const { return settings_.proc + '/' + std::to_string(pid_); }
 
-  std::string proc_, pid_folder_;
-  std::map<actors::VmId, Process> known_;
+  const AgentSettings& settings_;
+  std::string name_;
+  std::int64_t pid_ = 0, started_ = 0;
+  reactor::Fd stat_, cgroup_;       ///< `cgroup_`: its cpu.stat, if libvirt has made one
+  std::vector<reactor::Fd> vcpus_;  ///< the `schedstat` of each vCPU's thread
+  std::uint64_t searches_ = 0;      ///< calls of find_threads() since all were last found
 };
 
 // ---- parsers for files in /proc; pure
@@ -64,7 +62,8 @@ struct Memory {
 std::optional<Memory> memory_use(std::string_view meminfo);
 
 /// Parses /proc/PID/stat. None: the text is malformed, or the process is a zombie or dead.
-std::optional<ProcessCpu> process_cpu(std::string_view stat, std::int64_t ticks_per_second);
+std::optional<ProcessCounters> process_counters(std::string_view stat,
+                                                std::int64_t ticks_per_second);
 
 // ---- cgroups
 

@@ -37,7 +37,7 @@ class HugePages {
  public:
   HugePages(reactor::Loop& loop, const AgentSettings& settings);
 
-  /// Call this with each answer of libvirt.
+  /// Call this each second.
   void take(const DomainList& domains);
 
  private:

@@ -1,7 +1,8 @@
 #include "tools/agent/inventory.h"
 
+#include <libvirt/virterror.h>
+
 #include <algorithm>
-#include <array>
 #include <utility>
 
 #include "drivers/libvirt_objects.h"
@@ -10,13 +11,6 @@
 namespace tools::agent {
 
 namespace {
-
-constexpr unsigned kGroups = VIR_DOMAIN_STATS_STATE | VIR_DOMAIN_STATS_CPU_TOTAL |
-                             VIR_DOMAIN_STATS_BALLOON | VIR_DOMAIN_STATS_VCPU;
-// NOWAIT: if a domain is busy with a job, libvirt leaves out the figures of its monitor instead of
-// waiting for the job.
-constexpr unsigned kFlags =
-    VIR_CONNECT_GET_ALL_DOMAINS_STATS_ACTIVE | VIR_CONNECT_GET_ALL_DOMAINS_STATS_NOWAIT;
 
 std::optional<std::int64_t> number(const virDomainStatsRecord& record, const std::string& name) {
   unsigned long long big = 0;
@@ -27,63 +21,78 @@ std::optional<std::int64_t> number(const virDomainStatsRecord& record, const std
   return std::nullopt;
 }
 
-bool has_migrated(const virDomainStatsRecord& record) {
+bool has_migrated(virDomainPtr domain) {
   int state = 0, reason = 0;
-  virTypedParamsGetInt(record.params, record.nparams, "state.state", &state);
-  virTypedParamsGetInt(record.params, record.nparams, "state.reason", &reason);
-  return state == VIR_DOMAIN_RUNNING && reason == VIR_DOMAIN_RUNNING_MIGRATED;
+  return virDomainGetState(domain, &state, &reason, 0) == 0 && state == VIR_DOMAIN_RUNNING &&
+         reason == VIR_DOMAIN_RUNNING_MIGRATED;
 }
 
 // QEMU stamps a report with the whole second, and repeats it until the next one comes.
-actors::agent::GuestReading guest_of(const virDomainStatsRecord& record,
-                                     const DomainCounters& domain) {
-  actors::agent::GuestReading out{
-      domain.vm,
-      domain.max_memory,
-      {number(record, "balloon.current").value_or(domain.max_memory.count)},
-      domain.memory};
+GuestFigures figures_of(const virDomainStatsRecord& record) {
+  GuestFigures out{.vm = drivers::id_of(record.dom), .io = read_vm_io(record)};
+  if (const auto actual = number(record, "balloon.current")) out.actual = {*actual};
   const auto usable = number(record, "balloon.usable"),
              at_s = number(record, "balloon.last-update");
   if (!usable || at_s <= 0) return out;
-  out.usable = std::min(actors::Kib{*usable}, out.size);
+  out.usable = {*usable};
   out.age = std::max<reactor::Duration>(wall_clock() - std::chrono::seconds{*at_s}, {});
   return out;
 }
 
-DomainCounters counters_of(const virDomainStatsRecord& record) {
-  DomainCounters counters;
-  counters.vm = drivers::id_of(record.dom);
-  counters.name = virDomainGetName(record.dom);
-  counters.vcpus = static_cast<std::int32_t>(number(record, "vcpu.current").value_or(0));
-  counters.max_memory = {number(record, "balloon.maximum").value_or(0)};
-  counters.memory = {number(record, "balloon.rss").value_or(0)};  // missing while the VM is busy
-  if (const auto nanoseconds = number(record, "cpu.time")) counters.cpu_us = *nanoseconds / 1'000;
-  counters.has_migrated = has_migrated(record);
-  counters.guest = guest_of(record, counters);
-  return counters;
-}
-
 }  // namespace
 
-reactor::Result<DomainList> read_counters(virConnectPtr connection) {
-  virDomainStatsRecordPtr* records = nullptr;
-  const int count = virConnectGetAllDomainStats(connection, kGroups, &records, kFlags);
-  if (count < 0)
-    return reactor::Error{reactor::Errc::unreachable, "reading the domains' statistics"};
+reactor::Result<DomainList> read_domains(virConnectPtr connection) {
+  const auto domains = drivers::all_domains(connection, VIR_CONNECT_LIST_DOMAINS_ACTIVE);
+  if (!domains) return reactor::Error{reactor::Errc::unreachable, "listing the domains"};
+  const auto kib = [](unsigned long count) { return actors::Kib{static_cast<long>(count)}; };
   DomainList list;
-  for (int i = 0; i < count; ++i)
-    list.push_back(counters_of(*records[i]));
-  virDomainStatsRecordListFree(records);
+  for (const auto& domain : *domains) {
+    virDomainInfo info{};
+    if (virDomainGetInfo(domain.get(), &info) < 0 && virGetLastErrorCode() != VIR_ERR_NO_DOMAIN)
+      return reactor::Error{reactor::Errc::unreachable, "reading a domain"};
+    const actors::VmId vm = drivers::id_of(domain.get());
+    if (info.maxMem > 0 && info.state != VIR_DOMAIN_SHUTOFF)
+      list.push_back({vm,
+                      virDomainGetName(domain.get()),
+                      info.nrVirtCpu,
+                      has_migrated(domain.get()),
+                      {vm, kib(info.maxMem), kib(info.memory)}});
+  }
   std::ranges::sort(list, {}, &DomainCounters::vm);
   return list;
+}
+
+// NOWAIT: if a domain is busy with a job, libvirt leaves out the figures of its monitor instead of
+// waiting for the job.
+reactor::Result<std::vector<GuestFigures>> read_guests(virConnectPtr connection,
+                                                       const std::vector<actors::VmId>& vms) {
+  const auto domains = drivers::all_domains(connection, VIR_CONNECT_LIST_DOMAINS_ACTIVE);
+  if (!domains) return reactor::Error{reactor::Errc::unreachable, "listing the domains"};
+  std::vector<virDomainPtr> wanted;
+  for (const auto& domain : *domains)
+    if (std::ranges::binary_search(vms, drivers::id_of(domain.get())))
+      wanted.push_back(domain.get());
+  std::vector<GuestFigures> out;
+  if (wanted.empty()) return out;
+  wanted.push_back(nullptr);
+  virDomainStatsRecordPtr* records = nullptr;
+  const int count =
+      virDomainListGetStats(wanted.data(), VIR_DOMAIN_STATS_BALLOON | VIR_DOMAIN_STATS_INTERFACE,
+                            &records, VIR_CONNECT_GET_ALL_DOMAINS_STATS_NOWAIT);
+  if (count < 0)
+    return reactor::Error{reactor::Errc::unreachable, "reading the domains' statistics"};
+  for (int i = 0; i < count; ++i)
+    out.push_back(figures_of(*records[i]));
+  virDomainStatsRecordListFree(records);
+  return out;
 }
 
 bool InventoryWatch::due(reactor::Instant now, const DomainList& domains) {
   now_ = now;
   std::vector<Mark> seen;
   for (const DomainCounters& domain : domains)
-    seen.emplace_back(domain.vm, domain.name, domain.vcpus, domain.max_memory);
-  const bool is_due = seen != put_ || now >= put_at_ + every_;
+    seen.emplace_back(domain.vm, domain.name, domain.vcpus, domain.guest.size);
+  const bool is_due = seen != put_ || now >= put_at_ + every_ * (has_changed_ ? 1 : stretch());
   if (is_due && !asked_) asked_ = std::move(seen);
   return is_due;
 }
@@ -91,6 +100,7 @@ bool InventoryWatch::due(reactor::Instant now, const DomainList& domains) {
 bool InventoryWatch::put(std::vector<actors::ports::InventoryVm> inventory) {
   if (asked_) put_ = *std::exchange(asked_, std::nullopt);
   put_at_ = now_;
+  has_changed_ = false;
   const bool changed = !known_ || inventory != inventory_;
   known_ = true;
   inventory_ = std::move(inventory);

@@ -1,4 +1,4 @@
-// Reads the counters of the host's VMs from libvirt, and keeps the list of VMs for the host info.
+// Asks libvirt about the host's VMs, and keeps the list of VMs for the host info.
 #pragma once
 
 #include <libvirt/libvirt.h>
@@ -12,20 +12,37 @@
 #include "actors/ports/facts.h"
 #include "reactor/result.h"
 #include "tools/agent/counters.h"
+#include "tools/agent/io_counters.h"
 
 namespace tools::agent {
 
-/// The counters of all active domains. Blocks for up to 30 s if the monitor of a domain hangs
-/// (libvirt.md §3). Errors: unreachable; virGetLastError() has the reason.
-reactor::Result<DomainList> read_counters(virConnectPtr connection);
+// Errors of these two: unreachable; virGetLastError() has the reason.
 
-/// Decides when to read the inventory again.
-///
-/// libvirt's bulk statistics show each second which domains there are. They do not show everything,
-/// for example a new device. So the inventory is also read again at a fixed interval. Pure.
+/// All active domains, without what their processes and guests say. Asks no QEMU.
+reactor::Result<DomainList> read_domains(virConnectPtr connection);
+
+/// What only the QEMU of a domain knows.
+struct GuestFigures {
+  actors::VmId vm;
+  std::optional<actors::Kib> actual{}, usable{};  ///< as in GuestReading
+  reactor::Duration age{};                        ///< of `usable`
+  IoCounters io{};
+};
+/// `vms` is sorted. Leaves out domains that are gone. Blocks for up to 30 s if the monitor of a
+/// domain hangs (libvirt.md §3).
+reactor::Result<std::vector<GuestFigures>> read_guests(virConnectPtr connection,
+                                                       const std::vector<actors::VmId>& vms);
+
+/// Decides when to read the inventory again: at once if the list of domains differs, and else at an
+/// interval. A reading takes some milliseconds for each VM, so on a host with many VMs the interval
+/// is longer, unless libvirt has changed a domain. Pure.
 class InventoryWatch {
  public:
   explicit InventoryWatch(reactor::Duration every) : every_(every) {}
+
+  void note_change() { has_changed_ = true; }
+  /// By how much the intervals are longer on this host.
+  std::int64_t stretch() const { return std::clamp<std::int64_t>(std::ssize(put_) / 5, 1, 10); }
 
   /// Returns true if the inventory must be read now. Then call put().
   bool due(reactor::Instant now, const DomainList& domains);
@@ -40,7 +57,7 @@ class InventoryWatch {
   using Mark = std::tuple<actors::VmId, std::string, std::int32_t, actors::Kib>;
 
   reactor::Duration every_;
-  bool known_ = false;
+  bool known_ = false, has_changed_ = false;
   std::vector<actors::ports::InventoryVm> inventory_;
   /// The domains that existed when due() asked for a read. The read may miss newer domains.
   std::optional<std::vector<Mark>> asked_;

@@ -8,7 +8,6 @@
 #include <filesystem>
 
 #include "actors/base/text.h"
-#include "drivers/libvirt_objects.h"
 #include "tools/agent/files.h"
 
 namespace tools::agent {
@@ -127,21 +126,11 @@ IoCounters read_host_io(const std::string& sys) {
   return counters;
 }
 
-reactor::Result<VmIoCounters> read_vm_io(virConnectPtr connection) {
-  virDomainStatsRecordPtr* records = nullptr;
-  const int count = virConnectGetAllDomainStats(connection, VIR_DOMAIN_STATS_INTERFACE, &records,
-                                                VIR_CONNECT_GET_ALL_DOMAINS_STATS_ACTIVE);
-  if (count < 0) return reactor::Error{reactor::Errc::unreachable, "reading the domains' I/O"};
-  VmIoCounters all;
-  const reactor::Duration t = boottime();
-  for (int i = 0; i < count; ++i) {
-    IoCounters& counters = all[drivers::id_of(records[i]->dom)];
-    counters.t = t;
-    add_vm_interfaces(*records[i], counters);
-    add_vm_disks(records[i]->dom, counters);
-  }
-  virDomainStatsRecordListFree(records);
-  return all;
+IoCounters read_vm_io(const virDomainStatsRecord& record) {
+  IoCounters counters{boottime(), {}};
+  add_vm_interfaces(record, counters);
+  add_vm_disks(record.dom, counters);
+  return counters;
 }
 
 // The controller would refuse the whole sample for a rate above kMaxAmount.
@@ -159,11 +148,8 @@ void IoRate::add(IoCounters now) {
       rate_.*field = std::min(rate_.*field + per_second, actors::kMaxAmount);
     }
   }
+  until_ = now.t + 3 * (now.t - last_.t);
   last_ = std::move(now);
-}
-
-Io IoRate::if_newer_than(reactor::Duration oldest) const {
-  return last_.t < oldest ? Io{} : rate_;
 }
 
 }  // namespace tools::agent

@@ -8,7 +8,6 @@
 #include <string>
 
 #include "actors/ports/facts.h"
-#include "reactor/result.h"
 
 namespace tools::agent {
 
@@ -17,25 +16,27 @@ struct IoCounters {
   reactor::Duration t{};                             ///< BOOTTIME
   std::map<std::string, actors::ports::Io> devices;  ///< total bytes, not rates
 };
-using VmIoCounters = std::map<actors::VmId, IoCounters>;
 
 /// Reads only the lowest devices in `sys`, so that no byte counts twice.
 IoCounters read_host_io(const std::string& sys);
 
-/// Leaves out the disks of a VM that is paused, migrates, or has a busy monitor. Can still block if
-/// a monitor begins to hang. Errors: unreachable; virGetLastError() has the reason.
-reactor::Result<VmIoCounters> read_vm_io(virConnectPtr connection);
+/// `record` has the statistics of the VM's interfaces. Leaves out the disks of a VM that is paused,
+/// migrates, or has a busy monitor. Can still block if a monitor begins to hang.
+IoCounters read_vm_io(const virDomainStatsRecord& record);
 
 /// Bytes per second between the last two readings. A device counts only if both readings have it.
 /// A counter that went back counts as 0. Pure.
 class IoRate {
  public:
   void add(IoCounters now);
-  /// Returns zeros if the last reading is older than `oldest`.
-  actors::ports::Io if_newer_than(reactor::Duration oldest) const;
+  /// A rate lasts three times as long as it took to measure. After that, this returns zeros.
+  actors::ports::Io at(reactor::Duration t) const {
+    return t < until_ ? rate_ : actors::ports::Io{};
+  }
 
  private:
   IoCounters last_;
+  reactor::Duration until_{};
   actors::ports::Io rate_;
 };
 

@@ -11,7 +11,6 @@
 #include "tools/agent/autostart.h"
 #include "tools/agent/balloons.h"
 #include "tools/agent/inspection.h"
-#include "tools/agent/inventory.h"
 #include "tools/agent/processes.h"
 
 namespace tools::agent {
@@ -161,8 +160,8 @@ LocalLibvirt::LocalLibvirt(reactor::Loop& loop, const AgentSettings& settings)
       uri_(settings.libvirt),
       prober_(settings),
       pause_(kFirstPause),
-      counters_(loop),
-      io_(loop),
+      domains_(loop),
+      guests_(loop),
       inventory_(loop),
       residents_(loop),
       waiting_(loop),
@@ -174,12 +173,16 @@ LocalLibvirt::LocalLibvirt(reactor::Loop& loop, const AgentSettings& settings)
   virSetErrorFunc(nullptr, [](void*, virErrorPtr) {});
 }
 
-void LocalLibvirt::counters(Duration limit, Done<DomainList> done) {
-  ask<DomainList>(counters_, limit, read_counters, std::move(done));
+void LocalLibvirt::domains(Duration limit, Done<DomainList> done) {
+  ask<DomainList>(domains_, limit, read_domains, std::move(done));
 }
 
-void LocalLibvirt::io(Duration limit, Done<VmIoCounters> done) {
-  ask<VmIoCounters>(io_, limit, read_vm_io, std::move(done));
+void LocalLibvirt::guests(std::vector<actors::VmId> vms, Duration limit,
+                          Done<std::vector<GuestFigures>> done) {
+  const auto call = [vms = std::move(vms)](virConnectPtr connection) {
+    return read_guests(connection, vms);
+  };
+  ask<std::vector<GuestFigures>>(guests_, limit, call, std::move(done));
 }
 
 void LocalLibvirt::inventory(Duration limit, Done<Inventory> done) {

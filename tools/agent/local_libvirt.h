@@ -22,8 +22,7 @@
 #include "actors/ports/done.h"
 #include "reactor/loop.h"
 #include "reactor/thread_pool.h"
-#include "tools/agent/counters.h"
-#include "tools/agent/io_counters.h"
+#include "tools/agent/inventory.h"
 #include "tools/agent/prober.h"
 #include "tools/agent/uses.h"
 
@@ -49,11 +48,10 @@ class LocalLibvirt {
   // Each `done` runs exactly once, on the loop, never from inside the call. Errors: unreachable;
   // busy (no answer within `limit`, or an earlier call of this kind has not returned).
 
-  /// The counters of all active domains.
-  void counters(reactor::Duration limit, Done<DomainList> done);
-
-  /// The network and disk counters of all active domains.
-  void io(reactor::Duration limit, Done<VmIoCounters> done);
+  /// See read_domains() and read_guests().
+  void domains(reactor::Duration limit, Done<DomainList> done);
+  void guests(std::vector<actors::VmId> vms, reactor::Duration limit,
+              Done<std::vector<GuestFigures>> done);
 
   /// All active domains with their properties. The controller itself asks libvirt for domains that
   /// are only defined.
@@ -122,7 +120,7 @@ class LocalLibvirt {
   Connection connection_;  ///< mutex_ protects this and the next two members
   std::chrono::steady_clock::time_point next_try_{};
   std::chrono::milliseconds pause_;
-  Lane counters_, io_, inventory_, residents_, waiting_, starts_;  ///< last: they use the others
+  Lane domains_, guests_, inventory_, residents_, waiting_, starts_;  ///< last: they use the others
   reactor::ThreadPool probes_, changes_, measurements_;
 };
 

@@ -25,6 +25,7 @@ void use_little_memory() {
 
 int run_agent(const AgentSettings& settings) {
   use_little_memory();
+  drivers::os::allow_many_files();  // one for each vCPU
   const auto endpoint = known_controllers(settings);
   const actors::BootId boot{first_word(settings.boot_id_file)};
   if (!endpoint.ok() || boot.text.empty()) {
