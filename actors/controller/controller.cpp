@@ -84,8 +84,17 @@ void Controller::put(Input input) {
   inbox_.push_back(std::move(input));
 }
 
+// This input comes first, because any other one may find a host silent.
+void Controller::report_unread_samples() {
+  constexpr Duration kMaxGap{1'000};
+  if (loop_.now() - std::max(ports_.store.samples_read_at(), unread_at_) <= kMaxGap) return;
+  unread_at_ = loop_.now();
+  inbox_.insert(inbox_.begin(), input::SamplesUnread{});
+}
+
 bool Controller::end_turn() {
   if (inbox_.empty()) return false;
+  report_unread_samples();
   std::vector<Input> inputs = std::exchange(inbox_, {});
   const reactor::Instant now = loop_.now();
   const Turn turn = reconciler_.turn(now, inputs);
@@ -112,9 +121,14 @@ std::size_t Controller::migrations() const {
   return count;
 }
 
+// A snapshot follows the entry of a turn, so it lists no idle turns, and a replay does not miss it.
 void Controller::keep_state(EntryKind kind) {
   next_state_ = loop_.now() + reconciler().pool().settings.snapshot_every;
-  if (setup_.journaled) keep(journal_.state(kind, loop_.now(), setup_.wall_clock(), reconciler()));
+  if (!setup_.journaled) return;
+  const auto make = [&] {
+    return to_fields(journal_.state(kind, loop_.now(), setup_.wall_clock(), reconciler()));
+  };
+  if (kind != EntryKind::snapshot || !ports_.store.append_in_background(make)) write(make(), {});
 }
 
 // Effects with consequences, except an abort, wait until the turn is in the journal. If the journal

@@ -93,6 +93,7 @@ class Controller final : public ports::HypervisorListener, public ports::StoreLi
   void not_leading(std::string why) override;
 
  private:
+  void report_unread_samples();
   void set_clock();
   void save_histories();
   void save(const ports::Writes& writes);
@@ -162,6 +163,7 @@ class Controller final : public ports::HypervisorListener, public ports::StoreLi
   std::vector<ports::JournalFields> backlog_;  ///< journal entries that wait to be written
   std::size_t backlog_length_ = 0;             ///< in bytes; at most kMaxBacklogBytes
   reactor::Instant next_state_{}, next_clock_{};
+  reactor::Instant unread_at_ = loop_.now();  ///< of the last input::SamplesUnread
 };
 
 }  // namespace actors

@@ -11,7 +11,7 @@
 namespace actors {
 
 /// Increase this when earlier entries can no longer be read or replayed.
-inline constexpr std::int64_t kJournalFormat = 5;
+inline constexpr std::int64_t kJournalFormat = 6;
 
 enum class EntryKind {
   start,     ///< a reconciler started; has the version and its full state

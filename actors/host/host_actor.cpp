@@ -170,6 +170,7 @@ void HostActor::report_idle(const HostContext& context, bool may_act) {
 
 void HostActor::tell(const HostContext& context, const HostEvent& event) {
   const Instant before = since();
+  power_.count_silence_from(context.reads_since);
   const HostOutcome outcome = power_.on(context.now, profile_, context.settings.power, event);
   for (const HostEffect& effect : outcome.effects) {
     if (const auto* wake = std::get_if<Wake>(&effect))

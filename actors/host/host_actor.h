@@ -23,6 +23,7 @@ struct HostContext {
   std::int64_t epoch;  ///< of this controller
   Turn& out;
   Inhibitors& inhibitors;
+  reactor::Instant reads_since;  ///< see TurnContext
 };
 
 /// What the pool wants of a host.

@@ -289,7 +289,7 @@ std::optional<Reason> PowerMachine::unneeded(Instant now, const PowerProfile& pr
 
 PowerMachine::Next PowerMachine::missing(const Context& context) const {
   const Duration limit = context.settings.unreachable_after;
-  const Duration silence = context.now - std::max(sampled_.value_or(since_), since_);
+  const Duration silence = context.now - silent_since();
   const Duration disconnected = context.now - std::max(disconnected_at_.value_or(since_), since_);
   if (silence >= limit && sample_fault_) return Step{unreachable, *sample_fault_};
   if (silence >= limit)
@@ -473,8 +473,12 @@ std::optional<Instant> PowerMachine::due(const PowerProfile& profile,
   INVARIANT(false);
 }
 
+Instant PowerMachine::silent_since() const {
+  return std::max({sampled_.value_or(since_), since_, reads_since_});
+}
+
 Instant PowerMachine::missing_at(const PowerSettings& settings) const {
-  const Instant sampled = std::max(sampled_.value_or(since_), since_);
+  const Instant sampled = silent_since();
   const Instant disconnected = std::max(disconnected_at_.value_or(since_), since_);
   return (connected_ ? sampled : std::min(sampled, disconnected)) + settings.unreachable_after;
 }

@@ -104,6 +104,9 @@ class PowerMachine {
   HostOutcome on(reactor::Instant now, const PowerProfile& profile, const PowerSettings& settings,
                  const HostEvent& event);
 
+  /// Before this time, the controller did not read the host's samples. Call this before on().
+  void count_silence_from(reactor::Instant time) { reads_since_ = time; }
+
   HostState state() const { return state_; }
   reactor::Instant since() const { return since_; }
   /// Why the host should go to sleep now; none: it should not. Looks only at its own state.
@@ -129,7 +132,8 @@ class PowerMachine {
 
   static void fields(auto& archive, auto& self) {
     archive("state", self.state_)("since", self.since_)("until", self.until_);
-    archive("sampled", self.sampled_)("disconnected_at", self.disconnected_at_);
+    archive("sampled", self.sampled_)("reads_since", self.reads_since_);
+    archive("disconnected_at", self.disconnected_at_);
     archive("connected", self.connected_)("empty_since", self.empty_since_)("vms", self.vms_);
     archive("may_suspend", self.may_suspend_)("failures", self.failures_)("waking", self.waking_);
     archive("suspend_notice_at", self.suspend_notice_at_)("asked_power", self.asked_power_);
@@ -179,6 +183,7 @@ class PowerMachine {
   bool must_be_awake() const { return inhibited_ && inhibited_->code != ReasonCode::manual_use; }
   bool is_stuck(const PowerProfile& profile) const;
   reactor::Instant unneeded_at(const PowerProfile& profile, const PowerSettings& settings) const;
+  reactor::Instant silent_since() const;
   reactor::Instant missing_at(const PowerSettings& settings) const;
   reactor::Instant verify_at(const PowerProfile& profile, const PowerSettings& settings) const;
 
@@ -186,6 +191,7 @@ class PowerMachine {
   reactor::Instant since_{};                 ///< when the current state began
   reactor::Instant until_{};                 ///< deadline of suspending and waking, end of faulty
   std::optional<reactor::Instant> sampled_;  ///< last fresh sample
+  reactor::Instant reads_since_{};
   std::optional<reactor::Instant> disconnected_at_;  ///< when libvirt stopped answering
   bool connected_ = false;
   reactor::Instant empty_since_{};  ///< when `in_use_` last became false

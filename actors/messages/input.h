@@ -441,6 +441,13 @@ struct HostJoined {
   }
 };
 
+/// The controller has read no samples for a second: it was paused, or Redis did not answer. So the
+/// silence of hosts until now proves nothing.
+struct SamplesUnread {
+  static constexpr auto kKind = "samples_unread"sv;
+  static void fields(auto&, auto&) {}
+};
+
 struct Ticked {
   static constexpr auto kKind = "tick"sv;
   static void fields(auto&, auto&) {}
@@ -470,6 +477,6 @@ using Input =
                  input::Ticked, input::SnapshotsSaved, input::SnapshotsRestored, input::ClockSet,
                  input::Calibrated, input::RepairAsked, input::RepairCallDone, input::CloudRead,
                  input::CordonDone, input::StandbyChanged, input::ProgressRead, input::CancelAsked,
-                 input::HostJoined>;
+                 input::HostJoined, input::SamplesUnread>;
 
 }  // namespace actors

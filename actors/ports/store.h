@@ -110,6 +110,14 @@ class Store {
   virtual ~Store() = default;
 
   virtual void append(const JournalFields& entry, Done<StreamId> done) = 0;
+  /// Has a copy of this process make the entry, and appends it later, or never. False: this store
+  /// does not, so call append().
+  virtual bool append_in_background(const std::function<JournalFields()>& /*make*/) {
+    return false;
+  }
+
+  /// When the listener last got the samples that were in the store.
+  virtual reactor::Instant samples_read_at() const = 0;
 
   /// Makes all of the writes, or none.
   virtual void commit(const Writes& writes, Done<reactor::Unit> done) = 0;

@@ -15,6 +15,7 @@ struct TurnContext {
   Pool pool;
   std::int64_t epoch = 0;          ///< the epoch of this controller
   reactor::Instant leads_since{};  ///< when this controller last began to lead
+  reactor::Instant reads_since{};  ///< it has read samples without a gap since then
 
   std::int64_t room_changes = 0;  ///< grows whenever a host may have more or less room for VMs
   WorkQueue queue;
@@ -23,7 +24,9 @@ struct TurnContext {
   reactor::Instant now{};
   Turn out;
 
-  HostContext host_context() { return {now, pool.settings, epoch, out, pool.inhibitors}; }
+  HostContext host_context() {
+    return {now, pool.settings, epoch, out, pool.inhibitors, reads_since};
+  }
 
   // These queue a changed host. Use touch_use() if its room for VMs may have changed.
   void touch(Host& host) { queue.add(host); }
@@ -40,7 +43,7 @@ struct TurnContext {
 
   static void fields(auto& archive, auto& self) {
     archive("pool", self.pool)("epoch", self.epoch)("leads_since", self.leads_since);
-    archive("room_changes", self.room_changes);
+    archive("reads_since", self.reads_since)("room_changes", self.room_changes);
   }
 };
 

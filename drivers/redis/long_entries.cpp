@@ -28,6 +28,10 @@ bool run_zlib(z_stream& stream, std::string_view in, std::string& out, const aut
   return status == Z_STREAM_END;
 }
 
+bool is_gzipped(const std::string& text) {
+  return text.starts_with("\x1f\x8b");
+}
+
 std::string gzipped(const std::string& text) {
   z_stream stream{};
   deflateInit2(&stream, Z_BEST_SPEED, Z_DEFLATED, kGzipFormat, kMemoryLevel, Z_DEFAULT_STRATEGY);
@@ -44,7 +48,7 @@ Fields fit_entry(const Fields& entry, std::size_t longest) {
   Fields out;
   std::size_t length = 0;
   for (const auto& [name, text] : entry) {
-    const bool is_long = name == "state" && text.size() > kMaxPlainStateBytes;
+    const bool is_long = name == "state" && text.size() > kMaxPlainStateBytes && !is_gzipped(text);
     out.emplace_back(name, is_long ? gzipped(text) : std::string{text});
     length += name.size() + out.back().second.size();
   }
@@ -57,7 +61,7 @@ Fields fit_entry(const Fields& entry, std::size_t longest) {
 }
 
 reactor::Result<std::string> expand_state(std::string state) {
-  if (!state.starts_with("\x1f\x8b")) return state;
+  if (!is_gzipped(state)) return state;
   z_stream stream{};
   inflateInit2(&stream, kGzipFormat);
   std::string out;

@@ -280,6 +280,23 @@ void RedisStore::append(const JournalFields& entry, Done<StreamId> done) {
   trimmer_.note_appended(fields);
 }
 
+// The state of a smaller pool takes no longer than a fork.
+bool RedisStore::append_in_background(const std::function<JournalFields()>& make) {
+  constexpr std::size_t kLargePool = 50;
+  const auto work = [&] { return in_protocol(with_fields({}, fit_entry(make()))); };
+  const auto done = [this](const Result<std::string>& text) {
+    if (!text.ok()) return log::warn("the journal lacks a snapshot: {}", text.error().detail);
+    ReplyReader reader;
+    reader.feed(text.value());
+    std::vector<Value> words = to_value(*reader.next().value()).items;
+    Fields entry;
+    for (std::size_t i = 0; i + 1 < words.size(); i += 2)
+      entry.emplace_back(std::move(words[i].text), std::move(words[i + 1].text));
+    append(entry, [](const auto&) {});
+  };
+  return leading_ && settings_.hosts.size() >= kLargePool && background_.start(work, done);
+}
+
 void RedisStore::give(const HostId& host, const AgentCommand& command, Done<CommandId> done) {
   write(
       Commands{

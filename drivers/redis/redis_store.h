@@ -14,6 +14,7 @@
 
 #include "actors/ports/agent_commands.h"
 #include "actors/ports/store.h"
+#include "drivers/os/forked_work.h"
 #include "drivers/redis/connection.h"
 #include "drivers/redis/keys.h"
 #include "drivers/redis/lease.h"
@@ -41,6 +42,8 @@ class RedisStore final : public actors::ports::Store, public actors::ports::Agen
 
   void append(const actors::ports::JournalFields& entry,
               actors::ports::Done<actors::StreamId> done) override;
+  bool append_in_background(const std::function<actors::ports::JournalFields()>& make) override;
+  reactor::Instant samples_read_at() const override { return reader_.read_at(); }
   void commit(const actors::ports::Writes& writes,
               actors::ports::Done<reactor::Unit> done) override;
   void read(actors::ports::Table table, const std::string& key,
@@ -77,6 +80,7 @@ class RedisStore final : public actors::ports::Store, public actors::ports::Agen
   Lease lease_;
   StreamReader reader_;
   Trimmer trimmer_;
+  os::ForkedWork background_{loop_};
   reactor::Timer looks_;
   RecordsLoaded records_wanted_;
   std::map<actors::HostId, std::string> untold_;            ///< deletions still to report, and why

@@ -224,6 +224,7 @@ void StreamReader::pass_on() {
     if (turn != turn_) return;
   }
   reads_in_a_row_ = 0;
+  read_at_ = first_read_;
   next_.start(pause_of(sources_.size() / 2));
 }
 

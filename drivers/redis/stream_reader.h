@@ -44,6 +44,8 @@ class StreamReader {
   /// new entries may have lower ids than the last one read.
   void begin_anew(const actors::HostId& host);
 
+  /// When the last round of reads began whose entries the listener has got.
+  reactor::Instant read_at() const { return read_at_; }
   /// Why the streams cannot be read. Empty: no error.
   const std::string& fault() const { return fault_; }
 
@@ -87,6 +89,7 @@ class StreamReader {
   std::int64_t turn_ = 0;  ///< grows at each start and stop; answers to older commands are ignored
   std::size_t reads_in_a_row_ = 0;  ///< reads since the last pause
   reactor::Instant first_read_{};   ///< time of the first of them
+  reactor::Instant read_at_{};
   std::string fault_;
   std::int64_t malformed_ = 0;
   std::optional<reactor::Instant> complained_;

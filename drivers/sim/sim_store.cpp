@@ -220,6 +220,7 @@ void SimStore::check() {
   if ((was_gone && !gone()) || (was_cut_off && !cut_off())) come_back();
   if (was_cut_off || !cut_off()) return;
   leads_ = false;
+  led_until_ = loop_.now();
   loop_.after(kGoneNoticed, [this] {
     if (cut_off() && !std::exchange(said_not_leading_, true))
       listener_->not_leading(gone() ? "Redis does not answer: connection refused"

@@ -38,6 +38,7 @@ class SimStore final : public actors::ports::Store, public AgentOutlet {
             actors::ports::Done<std::optional<std::string>> done) override;
   void read_info(const actors::HostId& host,
                  actors::ports::Done<actors::ports::HostInfo> done) override;
+  reactor::Instant samples_read_at() const override { return leads() ? loop_.now() : led_until_; }
   /// True if the controller has the lease and knows it. Only then can it write.
   bool leads() const { return leads_ && !cut_off(); }
   /// Writes without the lease, as an earlier controller did.
@@ -93,6 +94,7 @@ class SimStore final : public actors::ports::Store, public AgentOutlet {
   bool said_not_leading_ = false, was_gone_ = false, was_cut_off_ = false;
   bool leads_ = false, isolating_ = false;
   std::optional<reactor::Instant> isolated_at_;
+  reactor::Instant led_until_{};
   std::int64_t epoch_ = 0;
   /// The journal has its own ids, so that a run is the same with and without a journal.
   std::pair<std::int64_t, std::int64_t> last_id_{}, last_journal_id_{};

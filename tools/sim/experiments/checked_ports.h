@@ -91,6 +91,9 @@ class CheckedPorts : public actors::ports::Hypervisor,
     if (isolated_) return refuse(std::move(done));
     to_.store.append(entry, guard(std::move(done)));
   }
+  reactor::Instant samples_read_at() const override {
+    return isolated_ ? reactor::Instant{} : to_.store.samples_read_at();
+  }
   void commit(const actors::ports::Writes& writes,
               actors::ports::Done<reactor::Unit> done) override {
     if (isolated_) return refuse(std::move(done));
