@@ -23,13 +23,10 @@ struct RedisSettings {
   std::string listen;  ///< HOST:PORT of each controller's proxy, with commas; empty: no proxy
   reactor::Duration keep{3'600'000};
   std::int64_t keep_bytes = 256LL * 1024 * 1024;
-  std::int64_t journal_keep_entries = 1'000'000;
   reactor::Duration lease{5'000};
 
-  /// An entry of the journal has about 1 KiB, but the full state of a large pool has many MiB.
-  std::int64_t journal_bytes() const {
-    return std::max(journal_keep_entries * 1024, std::int64_t{64} << 20);
-  }
+  /// The full state of a large pool has many MiB.
+  std::int64_t journal_bytes() const { return std::max(4 * keep_bytes, std::int64_t{64} << 20); }
 };
 
 struct LibvirtSettings {
@@ -49,7 +46,7 @@ struct SocketSettings {
   std::string socket;     ///< empty: `state_dir`/nemuri.sock
   std::string group;      ///< Unix group that may use the tail socket; empty: none
   std::string operators;  ///< Unix group that may use the command socket; empty: none
-  std::int64_t history_bytes = 16LL * 1024 * 1024;  ///< kept for --since
+  std::int64_t history_bytes = 64LL * 1024 * 1024;  ///< kept for --since, in memory and in Redis
 };
 
 // Wake methods (`hosts[].wake`); drivers/power has a file for each. These structs contain

@@ -111,6 +111,7 @@ nemuri_tests(sim_command SUITE commands sim_tool)
 add_dependencies(sim_command_tests nemuri)
 target_compile_definitions(sim_command_tests PRIVATE NEMURI_BINARY="$<TARGET_FILE:nemuri>")
 python_test(sim_live "short;sanitize" sim_live/live_test.py)
+python_test(sim_live_cost short sim_live/cost_test.py)
 python_test(sim_live_commands commands sim_live/commands_test.py)
 python_test(sim_cases short sim_command/goals_test.py Cases.test_short)
 nemuri_tests(report SUITE commands report)
@@ -147,7 +148,7 @@ endforeach()
 
 # Random input for each parser, for half a minute: one test for each folder of fuzz/corpus.
 if(SANITIZE STREQUAL "fuzzer")
-  set(commands cli/replay/file_source.cpp daemon/requests.cpp sim/journal_lines.cpp)
+  set(commands cli/replay/file_source.cpp cli/replay/journal_source.cpp daemon/requests.cpp sim/journal_lines.cpp)
   list(TRANSFORM commands PREPEND ${CMAKE_SOURCE_DIR}/tools/)
   add_executable(fuzz fuzz/fuzz.cpp ${commands})
   target_link_libraries(fuzz PRIVATE experiments views drivers_xml drivers_power drivers_energy

@@ -179,7 +179,7 @@ void Controller::write_backlog() {
 // A failed write interrupts the leadership, so leading() then corrects `saved_`.
 void Controller::commit(const Result<ports::Writes>& writes, ports::Done<Unit> done) {
   if (!writes.ok()) return done(writes.error());
-  for (const auto& [table, key, text] : writes.value()) {
+  for (const auto& [table, key, text, is_durable] : writes.value()) {
     if (table == Table::definitions || table == Table::snapshots) continue;
     saved_[table].erase(key);
     if (text) saved_[table][key] = table == Table::histories ? "" : *text;

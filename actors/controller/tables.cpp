@@ -148,13 +148,15 @@ Writes drop_holds(const Rows& saved, reactor::Instant now, Duration ahead) {
   return out;
 }
 
+// Each history is saved every ten minutes, and reaches the disk every three hours.
 Writes save_histories(const History& history, const Rows& saved) {
-  constexpr std::int64_t kParts = 20;
+  constexpr std::int64_t kParts = 20, kDurableEvery = 18;
+  const bool is_durable = history.slot / kParts % kDurableEvery == 0;
   Writes out;
   std::int64_t part = history.slot;
   for (const auto& [vm, one] : history.vms)
     if (++part % kParts == 0 && one.length() >= kParts && history.slot - one.last_slot() < kParts)
-      out.push_back({Table::histories, vm.text(), json_text(one)});
+      out.push_back({Table::histories, vm.text(), json_text(one), is_durable});
   if (history.slot % kParts != 0) return out;
   for (const auto& [key, text] : saved)
     if (const auto vm = VmId::parse(key); !vm || !history.find(*vm))

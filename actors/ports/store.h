@@ -82,6 +82,7 @@ struct Write {
   Table table;
   std::string key;
   std::optional<std::string> text{};  ///< none: deletes the key
+  bool is_durable = true;             ///< false: a power cut may undo it, which spares the disk
 };
 using Writes = std::vector<Write>;
 

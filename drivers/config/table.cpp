@@ -275,14 +275,10 @@ Table redis(RedisSettings& r) {
       {"redis.password_file", Text{&r.password_file, bad_path}, "Password for `url`; mode 0600.",
        kRestart},
       {"redis.keep", time(r.keep, kMinute, 30 * kDay),
-       "How long samples are kept. Only `nemuri replay` needs old samples.", kRestart},
+       "How long samples and the journal are kept, for `nemuri replay`.", kRestart},
       {"redis.keep_bytes", bytes(r.keep_bytes, 16 * kMebi, 1'024 * kGibi),
        "Memory for samples, in equal shares for all hosts. A host with 20 VMs writes about 1 "
        "KiB each second.",
-       kRestart},
-      {"redis.journal_keep_entries", count(r.journal_keep_entries, 1'000, 1'000'000'000),
-       "How many entries the journal keeps. Its memory limit is 1 KiB for each, but at least "
-       "64 MiB. It can exceed this limit by an eighth for a moment.",
        kRestart},
       {"redis.lease", time(r.lease, kSecond, 5 * kMinute),
        "If the controller fails, a standby takes over after this time.", kRestart}};
@@ -325,7 +321,7 @@ Table sockets(SocketSettings& t, DriverSettings& d) {
        "create any VM. Type `adduser nemuri GROUP`, too.",
        kRestart},
       {"socket.history_bytes", bytes(t.history_bytes, 0, 16 * kGibi),
-       "Memory for the lines of `nemuri tail --since`.", kRestart},
+       "`nemuri tail --since` goes back 30 days, if the lines fit into this.", kRestart},
       {"firewall.allow", Names{&d.firewall_allow, bad_network},
        "Addresses and networks that may reach libvirt and QEMU on the hosts, beside those of the "
        "pool. `[0.0.0.0/0, \"::/0\"]` admits everybody."},

@@ -49,6 +49,11 @@ class LineServer {
   /// Sends a line to all clients. It must contain no newline.
   void publish(std::string_view line);
 
+  /// See TailLog::add_earlier().
+  bool add_earlier(const std::string& lines, reactor::Instant at) {
+    return log_.add_earlier(lines, at);
+  }
+
   std::size_t clients() const { return clients_.size(); }
 
  private:

@@ -33,6 +33,20 @@ void TailLog::seal(reactor::Instant now) {
   }
 }
 
+// The times must not fall, but the lines of a standby are older than those of its last leader.
+bool TailLog::add_earlier(const std::string& lines, reactor::Instant at) {
+  const Batch& next = batches_.empty() ? open_ : batches_.front();
+  const std::int64_t begin = next.begin - std::ssize(lines),
+                     count = std::ranges::count(lines, '\n');
+  if (open_.begin - begin > max_bytes_) return false;
+  batches_.push_front({lines, next.first_line - count, count, begin, at});
+  --first_;
+  begins_ = at;
+  for (auto later = batches_.begin() + 1; later != batches_.end() && later->at < at; ++later)
+    later->at = at;
+  return true;
+}
+
 const TailLog::Batch& TailLog::at(std::int64_t number) const {
   INVARIANT(number >= first_ && number < end());
   return batches_[static_cast<std::size_t>(number - first_)];

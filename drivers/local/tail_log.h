@@ -31,6 +31,8 @@ class TailLog {
   bool add(std::string_view line);
   /// Closes the open batch. Clients get only closed batches.
   void seal(reactor::Instant now);
+  /// Puts lines of an earlier controller in front of all others. False: the log is full.
+  bool add_earlier(const std::string& lines, reactor::Instant at);
   bool open_is_empty() const { return open_.lines == 0; }
 
   /// Numbers of the oldest batch and of the open one.

@@ -25,6 +25,7 @@ class Keys {
   std::string stats(const actors::HostId& host) const { return prefix_ + "stats:" + host.text; }
   std::string replies(const actors::HostId& host) const { return prefix_ + "replies:" + host.text; }
   std::string journal() const { return prefix_ + "journal"; }
+  std::string tail() const { return prefix_ + "tail"; }
   std::string lease() const { return prefix_ + "lease"; }
   std::string epoch() const { return prefix_ + "epoch"; }
   std::string leader() const { return prefix_ + "leader"; }

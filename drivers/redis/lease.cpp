@@ -31,7 +31,8 @@ using reactor::Result;
 // epochs above 10^14 are ignored. For an epoch in a host's hash the limit is 10^13, so that the
 // epoch can still rise after a host has written a false one. The script skips an epoch of 20 or
 // more characters there, because reading a long text blocks Redis.
-// `allow-oom`: this also works when hosts have filled Redis.
+// `allow-oom`: this also works when hosts have filled Redis. Only the epoch reaches the disk
+// (kInMemory).
 constexpr const char* kTake = R"(#!lua flags=allow-oom
 local held, mine = redis.call('GET', KEYS[1]), ARGV[1]
 local function number(text, limit)
@@ -50,6 +51,7 @@ if held ~= mine or ours == 0 or epoch ~= ours then
   epoch = epoch + 1
   redis.call('SET', KEYS[2], string.format('%.0f', epoch))
 end
+redis.set_repl(redis.REPL_REPLICA)
 redis.call('SET', KEYS[1], mine, 'PX', ARGV[3])
 return {1, epoch})";
 

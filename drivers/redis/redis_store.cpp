@@ -37,11 +37,12 @@ Duration pause_after(const Value& hash) {
   return Duration{(std::max(length, kFree) - kFree) / kEachMs};
 }
 
-// Runs one command for each key, and returns the last reply. ARGV: for each command the number of
-// its words, then these words. The key is not among them.
+// Runs one command for each key, and returns the last reply. ARGV: how many commands are durable;
+// then for each command the number of its words, and these words. The key is not among them.
 constexpr const char* kRunCommands = R"(
-local at, reply = 1, nil
-for _, key in ipairs(KEYS) do
+local at, reply = 2, nil
+for i, key in ipairs(KEYS) do
+  if i > tonumber(ARGV[1]) then redis.set_repl(redis.REPL_REPLICA) end
   local last = at + tonumber(ARGV[at])
   reply = redis.call(ARGV[at + 1], key, unpack(ARGV, at + 2, last))
   at = last + 1
@@ -79,12 +80,6 @@ std::string key_of(const Keys& keys, Table table, const std::string& row = {}) {
 Words row_command(const std::string& verb, const Keys& keys, Table table, const std::string& row) {
   if (std::ranges::count(kHashes, table) > 0) return {"H" + verb, key_of(keys, table), row};
   return {verb, key_of(keys, table, row)};
-}
-
-Commands add_entry(const std::string& key, std::int64_t max, const Fields& fields) {
-  Commands out;
-  out.push_back(with_fields({"XADD", key, "MAXLEN", std::to_string(max), "*"}, fields));
-  return out;
 }
 
 // If Redis refuses a write, nothing was written. The ports report that as unreachable.
@@ -125,7 +120,8 @@ RedisStore::RedisStore(Loop& loop, StoreSettings settings, StoreListener& listen
           loop, reading_, settings_.keys, settings_.window, listener, [this] { look_again(); },
           [this](const HostId& host) { flooded(host); }),
       trimmer_(loop, lease_, settings_.keys,
-               {settings_.redis.keep, settings_.redis.keep_bytes, settings_.redis.journal_bytes()},
+               {settings_.redis.keep, settings_.redis.keep_bytes, settings_.redis.journal_bytes(),
+                settings_.tail_bytes},
                [this](const HostId& host, const std::string& why) { deleted(host, why); }),
       looks_(loop, [this] { look_again(); }) {
   commands_.guide(reading_);
@@ -157,7 +153,8 @@ void RedisStore::deleted(const HostId& host, const std::string& why) {
 
 void RedisStore::flooded(const HostId& host) {
   const Keys& keys = settings_.keys;
-  run({{"UNLINK", keys.stats(host)}, {"UNLINK", keys.replies(host)}, {"UNLINK", keys.host(host)}});
+  run({{"UNLINK", keys.stats(host)}, {"UNLINK", keys.replies(host)}, {"UNLINK", keys.host(host)}},
+      3);
   deleted(host, "an entry that is far too long (limit: 2 MiB, or about 10 000 fields)");
 }
 
@@ -234,19 +231,21 @@ void RedisStore::loaded(const std::vector<Value>& items) {
       lead.tables[Table::hosts][host.text] = record.text;
   // An earlier process with our name is no other leader: Redis has then returned with old data.
   const std::string name = holder_of(settings_.lease_value);
+  if (!has_led_ && settings_.earlier_lines) tail_.read_back(commands_, settings_.earlier_lines);
   outdated_ = std::exchange(has_led_, true) && !item->text.empty() && item->text != name;
   if (outdated_) return;
   if (records_wanted_) std::exchange(records_wanted_, {})(lead.tables[Table::hosts]);
   if (std::exchange(leading_, true)) return;
   said_.clear();
-  run({{"SET", settings_.keys.leader(), name}});
+  run({{"SET", settings_.keys.leader(), name}}, 1);
   listener_.leading(std::move(lead));
   tell_deleted();
 }
 
-// The second word of each command is its only key.
-void RedisStore::run(Commands commands, ReplyDone done) {
-  Words keys, arguments;
+// The second word of each command is its only key. Only the first `durable` commands reach the disk
+// (kInMemory).
+void RedisStore::run(Commands commands, std::size_t durable, ReplyDone done) {
+  Words keys, arguments{std::to_string(durable)};
   for (Words& words : commands) {
     keys.push_back(std::move(words[1]));
     words.erase(words.begin() + 1);
@@ -258,10 +257,10 @@ void RedisStore::run(Commands commands, ReplyDone done) {
 
 // Holding the lease is not enough: until leading(), the listener's data may be outdated.
 template <class T>
-void RedisStore::write(Commands&& commands, Done<T> done) {
+void RedisStore::write(Commands&& commands, std::size_t durable, Done<T> done) {
   if (!leading_)
     return loop_.post([done] { done(Error{Errc::unreachable, "this controller does not lead"}); });
-  run(std::move(commands), [this, done = std::move(done)](const Result<Value>& reply) {
+  run(std::move(commands), durable, [this, done = std::move(done)](const Result<Value>& reply) {
     if (!reply.ok()) {
       lease_.doubt("Redis takes no writes: " + reply.error().detail);
       done(not_written(reply.error()));
@@ -275,8 +274,14 @@ void RedisStore::write(Commands&& commands, Done<T> done) {
 
 void RedisStore::append(const JournalFields& entry, Done<StreamId> done) {
   const Fields fields = fit_entry(entry);
-  write(add_entry(settings_.keys.journal(), settings_.redis.journal_keep_entries, fields),
-        std::move(done));
+  Commands commands = tail_.take();
+  const std::size_t durable = commands.size();
+  auto finish = [this, lines = commands, done = std::move(done)](const Result<StreamId>& id) {
+    if (!id.ok()) tail_.put_back(lines);
+    done(id);
+  };
+  commands.push_back(with_fields({"XADD", settings_.keys.journal(), "*"}, fields));
+  write<StreamId>(std::move(commands), durable, std::move(finish));
   trimmer_.note_appended(fields);
 }
 
@@ -298,20 +303,20 @@ bool RedisStore::append_in_background(const std::function<JournalFields()>& make
 }
 
 void RedisStore::give(const HostId& host, const AgentCommand& command, Done<CommandId> done) {
-  write(
-      Commands{
-          ring_doorbell(settings_.keys, host),
-          add_entry(settings_.keys.commands(host), kCommandsKept, encode_command(command)).front()},
-      std::move(done));
+  const Words add{"XADD", settings_.keys.commands(host), "MAXLEN", std::to_string(kCommandsKept),
+                  "*"};
+  write(Commands{ring_doorbell(settings_.keys, host), with_fields(add, encode_command(command))}, 0,
+        std::move(done));
 }
 
 void RedisStore::commit(const Writes& writes, Done<Unit> done) {
   Commands commands;
-  for (const auto& [table, key, text] : writes) {
-    commands.push_back(row_command(text ? "SET" : "DEL", settings_.keys, table, key));
-    if (text) commands.back().push_back(*text);
+  for (const Write& one : writes) {
+    commands.push_back(row_command(one.text ? "SET" : "DEL", settings_.keys, one.table, one.key));
+    if (one.text) commands.back().push_back(*one.text);
   }
-  write(std::move(commands), std::move(done));
+  const bool is_durable = std::ranges::any_of(writes, &Write::is_durable);
+  write(std::move(commands), is_durable ? writes.size() : 0, std::move(done));
 }
 
 void RedisStore::read(Table table, const std::string& key, Done<std::optional<std::string>> done) {

@@ -19,6 +19,7 @@
 #include "drivers/redis/keys.h"
 #include "drivers/redis/lease.h"
 #include "drivers/redis/stream_reader.h"
+#include "drivers/redis/tail_stream.h"
 #include "drivers/redis/trimmer.h"
 #include "drivers/settings.h"
 
@@ -28,11 +29,14 @@ struct StoreSettings {
   Endpoint endpoint;
   Keys keys;
   std::string lease_value;  ///< Holder::lease_value()
-  RedisSettings redis;      ///< keep, keep_bytes, journal_keep_entries, lease
+  RedisSettings redis;      ///< keep, keep_bytes, lease
   std::vector<actors::HostId> hosts;
   reactor::Duration window{10'000};  ///< at the start, reads samples up to this age
   /// Called if another controller holds the lease, or has led since this one did.
   std::function<void()> replaced = [] {};
+  std::int64_t tail_bytes = SocketSettings{}.history_bytes;
+  /// Gets the lines of earlier controllers, when this one first leads.
+  TailStream::Reader earlier_lines{};
 };
 
 class RedisStore final : public actors::ports::Store, public actors::ports::AgentCommands {
@@ -53,6 +57,9 @@ class RedisStore final : public actors::ports::Store, public actors::ports::Agen
   void give(const actors::HostId& host, const actors::ports::AgentCommand& command,
             actors::ports::Done<actors::CommandId> done) override;
 
+  /// Saves a line of the tail, together with the next entry of the journal.
+  void keep_line(std::string_view line) { tail_.add(line); }
+
   using RecordsLoaded = std::function<void(const actors::ports::Rows&)>;
   /// `done` gets the saved records of the hosts that are added. If there are such hosts, it waits
   /// until this controller leads, and a later call replaces it. Otherwise it runs at once.
@@ -66,9 +73,9 @@ class RedisStore final : public actors::ports::Store, public actors::ports::Agen
   void loaded(const std::vector<Value>& items);
   void look_again();
   std::string obstacle() const;
-  void run(Commands commands, ReplyDone done = [](const auto&) {});
+  void run(Commands commands, std::size_t durable, ReplyDone done = [](const auto&) {});
   template <class T>
-  void write(Commands&& commands, actors::ports::Done<T> done);
+  void write(Commands&& commands, std::size_t durable, actors::ports::Done<T> done);
   void deleted(const actors::HostId& host, const std::string& why);
   void flooded(const actors::HostId& host);
   void tell_deleted();
@@ -80,6 +87,7 @@ class RedisStore final : public actors::ports::Store, public actors::ports::Agen
   Lease lease_;
   StreamReader reader_;
   Trimmer trimmer_;
+  TailStream tail_{settings_.keys};
   os::ForkedWork background_{loop_};
   reactor::Timer looks_;
   RecordsLoaded records_wanted_;

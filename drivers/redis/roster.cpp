@@ -38,8 +38,8 @@ Roster roster_of(const std::vector<Value>& items) {
 
 void send_heartbeat(Replication& redis, const Keys& keys, const Peer& self,
                     actors::ports::Done<Roster> done) {
-  redis.write({"EVAL", std::string{kAllowOom} + kHeartbeat, "3", keys.lease(), keys.files(),
-               keys.controllers(), self.name, actors::json_text(self)},
+  redis.write({"EVAL", std::string{kAllowOom} + kInMemory + kHeartbeat, "3", keys.lease(),
+               keys.files(), keys.controllers(), self.name, actors::json_text(self)},
               [done = std::move(done)](const reactor::Result<Value>& reply) {
                 reply.ok() ? done(roster_of(reply.value().items)) : done(reply.error());
               });

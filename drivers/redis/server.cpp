@@ -34,6 +34,7 @@ constexpr Duration kStep{100};
 constexpr Duration kStartLimit{60'000};  ///< long, because Redis first reads its append-only file
 constexpr Duration kAdoptLimit{10'000};  ///< for the answer of a server that already runs
 constexpr Duration kTermLimit{10'000};   ///< then SIGKILL
+constexpr Duration kSaveLimit{20'000};
 constexpr Duration kFirstRestart{100}, kMaxRestart{10'000};
 constexpr const char* kFolder = "/redis";  // in the state folder
 constexpr Duration kTryAgain{500};
@@ -216,6 +217,7 @@ void Server::adopt() {
 }
 
 void Server::step() {
+  if (phase_ == Phase::saving) return watch_save();
   if (phase_ == Phase::failing || phase_ == Phase::stopping) return finish_end();
   if (!process_.running() && loop_.now() >= next_try_) bring_up();
   if (phase_ == Phase::starting) watch_start();
@@ -232,6 +234,18 @@ void Server::watch_start() {
   const bool loading = why.find("LOADING") != std::string::npos;
   if (!process_.running() || !adopted_ || loading || waited < kAdoptLimit) return;
   if (terminate()) log::warn("redis-server of an earlier run ended, as it gave no answer: {}", why);
+}
+
+void Server::watch_save() {
+  if (!admin_->up() || loop_.now() >= save_until_) {
+    phase_ = Phase::stopping;
+    return;
+  }
+  admin_->command({"INFO", "persistence"}, [this](const Result<Value>& info) {
+    const bool runs =
+        info.ok() && info.value().text.find("aof_rewrite_in_progress:1") != std::string::npos;
+    if (!runs && phase_ == Phase::saving) phase_ = Phase::stopping;
+  });
 }
 
 // The first call sends SIGTERM and returns true. Later calls send SIGKILL after kTermLimit.
@@ -329,7 +343,10 @@ std::string Server::last_log_line() const {
 
 void Server::stop(std::function<void()> done) {
   INVARIANT(!stopped_);
-  phase_ = Phase::stopping;
+  const bool saves = phase_ == Phase::running && admin_ && admin_->up();
+  if (saves) admin_->command({"BGREWRITEAOF"});
+  phase_ = saves ? Phase::saving : Phase::stopping;
+  save_until_ = loop_.now() + kSaveLimit;
   stopped_ = std::move(done);
   step_.start(Duration::zero(), kStep);
 }

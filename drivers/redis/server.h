@@ -61,7 +61,8 @@ class Server {
 
   void limit_memory(std::int64_t max_bytes);
 
-  /// Ends the server with SIGTERM, and with SIGKILL after 10 s. `done` runs once.
+  /// Has the server save what it keeps only in memory (kInMemory). Then ends it with SIGTERM, and
+  /// with SIGKILL after 10 s. `done` runs once.
   void stop(std::function<void()> done);
 
   /// What was repaired before a start of the server, since the last call.
@@ -70,7 +71,7 @@ class Server {
   pid_t pid() const { return process_.pid(); }
 
  private:
-  enum class Phase { idle, starting, running, failing, stopping };
+  enum class Phase { idle, starting, running, failing, saving, stopping };
 
   reactor::Result<reactor::Unit> prepare();
   void bring_up();
@@ -78,6 +79,7 @@ class Server {
   void adopt();
   void step();
   void watch_start();
+  void watch_save();
   void finish_end();
   bool terminate();
   void set_up();
@@ -101,7 +103,7 @@ class Server {
   actors::ports::Done<Endpoint> started_;
   std::function<void()> stopped_;
   std::string why_;  ///< why the start failed; reported when the process has ended
-  reactor::Instant began_{}, next_try_{}, ready_{}, signalled_{};
+  reactor::Instant save_until_{}, began_{}, next_try_{}, ready_{}, signalled_{};
   pid_t set_up_pid_ = 0;                          ///< the server that has our settings
   std::optional<reactor::Instant> set_up_again_;  ///< next try after set_up() was refused
 };

@@ -18,6 +18,7 @@ constexpr std::size_t kSteps = 10;         ///< steps to check all hosts of a sm
 constexpr std::size_t kMaxAtOnce = 25;     ///< hosts per step; they take Redis a few ms
 constexpr std::int64_t kMaxNew = 8 << 20;  ///< bytes that a host may add between two checks
 constexpr Duration kJournalEach{60'000};   ///< measuring 1 GiB keeps Redis busy for some 10 ms
+constexpr Duration kKeepTail = std::chrono::days{30};
 constexpr std::int64_t kAny = 1'000'000'000'000'000;
 
 // KEYS: for each host, its two streams and its hash. ARGV: time to keep in ms, bytes to keep of
@@ -55,9 +56,11 @@ for i = 1, #KEYS / 3 do
 end
 return out)";
 
-// KEYS: journal. ARGV: bytes to keep. Returns the number of removed entries. Removes at least a
-// tenth of them, because the oldest may be much shorter than the average.
-constexpr const char* kTrimJournal = R"(
+// KEYS: a stream. ARGV: bytes and ms to keep. Returns the number of entries that were removed for
+// their size. That is at least a tenth, because the oldest may be much shorter than the average.
+constexpr const char* kTrimStream = R"(
+local from = math.max(0, redis.call('TIME')[1] * 1000 - ARGV[2])
+redis.call('XTRIM', KEYS[1], 'MINID', string.format('%.0f', from))
 local all = redis.call('MEMORY', 'USAGE', KEYS[1], 'SAMPLES', '0') or 0
 if all <= tonumber(ARGV[1]) then return 0 end
 local share = math.min(ARGV[1] / all, 0.9)
@@ -96,16 +99,21 @@ void Trimmer::note_appended(const Fields& entry) {
   if (runs_ && appended_ > settings_.journal_bytes / 8) trim_journal();
 }
 
-// Limits the journal's size in bytes. A limit on the number of entries is not enough, because a
-// host can cause very long entries with long host info.
+// The journal is of no use without the samples.
 void Trimmer::trim_journal() {
   appended_ = 0;
-  lease_.run_fenced(kTrimJournal, {keys_.journal()}, {std::to_string(settings_.journal_bytes)},
-                    [this](const Result<Value>& reply) {
-                      if (reply.ok() && reply.value().integer > 0 && runs_) trim_journal();
-                      if (!reply.ok() && reply.error().code == reactor::Errc::refused)
-                        log::warn("the journal is not trimmed: {}", reply.error().detail);
-                    });
+  trim_stream(keys_.journal(), settings_.keep, settings_.journal_bytes);
+  trim_stream(keys_.tail(), kKeepTail, settings_.tail_bytes);
+}
+
+void Trimmer::trim_stream(const std::string& key, Duration keep, std::int64_t bytes) {
+  const auto done = [=, this](const Result<Value>& reply) {
+    if (reply.ok() && reply.value().integer > 0 && runs_) trim_stream(key, keep, bytes);
+    if (!reply.ok() && reply.error().code == reactor::Errc::refused)
+      log::warn("{} is not trimmed: {}", key, reply.error().detail);
+  };
+  lease_.run_fenced(std::string{kInMemory} + kTrimStream, {key},
+                    {std::to_string(bytes), std::to_string(keep.count())}, done);
 }
 
 // Runs at random times. Otherwise a host could fill Redis, and delete all just before each check.
@@ -132,7 +140,7 @@ void Trimmer::trim(std::vector<HostId> hosts) {
     if (reply.error().code == reactor::Errc::refused)
       log::warn("old statistics are not removed: {}", reply.error().detail);
   };
-  lease_.run_fenced(with_last_id(kTrim), keys, std::move(words), done);
+  lease_.run_fenced(kInMemory + with_last_id(kTrim), keys, std::move(words), done);
 }
 
 void Trimmer::trimmed(const std::vector<HostId>& hosts, const std::vector<Value>& answers) {

@@ -1,5 +1,5 @@
-// Removes old samples and replies. It limits the age and the size of each host's data, and the size
-// of the journal.
+// Removes old samples and replies. It limits the age and the size of each host's data, of the
+// journal and of the tail.
 //
 // Agents can only add entries, so the controller must remove them. It checks some hosts at a time,
 // again and again. If a host wrote far too much, the trimmer deletes its streams and its hash. If a
@@ -24,6 +24,7 @@ struct TrimSettings {
   reactor::Duration keep{3'600'000};
   std::int64_t keep_bytes = 256LL * 1024 * 1024;  ///< for the pool; divided among the hosts
   std::int64_t journal_bytes = 1024LL * 1024 * 1024;
+  std::int64_t tail_bytes = 64LL * 1024 * 1024;
   /// If the trimmer is stopped for longer than this, it forgets the size of each host's data.
   /// Otherwise normal growth during the stop could look like a flood.
   reactor::Duration max_stop{60'000};
@@ -45,6 +46,7 @@ class Trimmer {
  private:
   void step();
   void trim_journal();
+  void trim_stream(const std::string& key, reactor::Duration keep, std::int64_t bytes);
   void trim(std::vector<actors::HostId> hosts);
   void trimmed(const std::vector<actors::HostId>& hosts, const std::vector<Value>& answers);
 

@@ -53,6 +53,10 @@ std::pair<std::uint64_t, std::uint64_t> as_numbers(const actors::StreamId& id);
 /// The first line of a script that must also run when hosts have filled Redis.
 inline constexpr const char* kAllowOom = "#!lua flags=allow-oom\n";
 
+/// What a script writes after this line reaches the replicas, but not the append-only file. So it
+/// may be gone after Redis was killed. One write each second would cost the disk 350 MB a day.
+inline constexpr const char* kInMemory = "redis.set_repl(redis.REPL_REPLICA)\n";
+
 /// Puts the Lua function `last_id(key)` in front of the script. The function returns the id of the
 /// last entry that a stream ever had, or "0-0". It reads no entry, because an entry with very many
 /// fields would block Redis for seconds.

@@ -127,7 +127,7 @@ void SimStore::commit(const actors::ports::Writes& writes, Done<Unit> done) {
 }
 
 void SimStore::apply(const actors::ports::Writes& writes) {
-  for (const auto& [table, key, text] : writes) {
+  for (const auto& [table, key, text, is_durable] : writes) {
     tables_[table].erase(key);
     if (text) tables_[table][key] = *text;
   }

@@ -383,18 +383,18 @@ class Controller(WithController):
         self.assertIn("dry_run: false -> true (takes effect at the next start)", self.log())
         self.assertNotIn("(dry run)", nemuri("status", "--socket", self.socket).stdout)
 
-    def test_after_a_restart_the_tail_warns_and_the_journal_has_the_older_lines(self):
+    def test_the_tail_has_the_lines_from_before_a_restart_and_says_how_far_they_reach(self):
         process = self.start()
         self.write(CONF + "window: 20s\n")
         process.send_signal(signal.SIGHUP)
         self.until(lambda: "read again" in self.log())
         self.end(process)
         self.start()
-        with subprocess.Popen([NEMURI, "tail", "--socket", self.socket, "--since", "1h"], text=True,
+        with subprocess.Popen([NEMURI, "tail", "--socket", self.socket, "--since", "3d"], text=True,
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as tail:
-            first = tail.stdout.readline()
+            lines = "".join(itertools.takewhile(lambda line: "epoch 2" not in line, tail.stdout))
             tail.kill()
-        self.assertRegex(first, r"only the lines of the last [\d.]+s; `nemuri replay --tail`")
+        self.assertRegex(lines, r"(?s)only the lines of the last [\d.]+s\n.*epoch 1.*window: 10s -> 20s")
         older = ("replay", "--config", self.config, "--tail")
         self.assertIn("window: 10s -> 20s", nemuri(*older).stdout)
         nothing = nemuri(*older, "--vm", "nobody")

@@ -102,9 +102,13 @@ void journal(Text text) {
   const auto source = tools::cli::open_file("/proc/self/fd/" + std::to_string(file));
   close(file);
   if (!source.ok()) return;
-  for (const auto& fields : source.value()->entries().value()) {
-    const auto entry = actors::read_entry(fields);
+  for (auto next = source.value()->next(); next.ok() && next.value();
+       next = source.value()->next()) {
+    const auto entry = actors::read_entry(next.value()->fields);
     if (!entry.ok()) continue;
+    for (const actors::Input& input : entry.value().inputs)
+      if (const auto* stats = std::get_if<actors::input::Stats>(&input))
+        next.value()->samples(*stats);
     INVARIANT(actors::read_entry(actors::to_fields(entry.value())).ok());
     if (entry.value().state) actors::Replay{}.feed(entry.value());
   }

@@ -50,7 +50,7 @@ class Controller:
         def connect():
             if self.process.poll() is not None:
                 raise AssertionError(f"nemuri run ended: exit {self.process.returncode}")
-            return Tail.connect(self.socket)
+            return Tail.connect(self.socket, min(time.monotonic() - self.began, 60))  # no earlier controller's lines
 
         self.tail = until(connect, within, "the tail's socket")
         return self.tail

@@ -70,7 +70,7 @@ class Ends(PoolTest):
         mark = self.migrate()
         self.wait(actor="migration", name="vm0", text="it switches to postcopy", after=mark)
         self.assertIn(self.arrives(mark)["from"], ("switched", "resumed"))
-        self.replay("--from-snapshot")
+        self.replay("--since", "2s")
 
     # Until the switch all of it is at its source, whatever breaks.
     def test_it_stays_as_its_source_or_target_breaks(self):

@@ -61,7 +61,7 @@ class OwnRedis(RedisTest):
         self.takes_no_writes("redis-read-only")
         self.stopped_under_load()
         self.replay()
-        self.replay("--from-snapshot")
+        self.replay("--since", "2s")
 
     def killed(self):
         mark, since = self.tail.mark(), time.monotonic()

@@ -23,17 +23,17 @@ class Line(dict):
 
 
 class Tail:
-    def __init__(self, connection):
+    def __init__(self, connection, since_s=60):
         self.lines = []
         self.connection = connection
         self.news = threading.Condition()
         self.ended = False
-        connection.sendall(b'{"op":"tail","since_ms":60000}\n')
+        connection.sendall(b'{"op":"tail","since_ms":%d}\n' % (since_s * 1000))
         self.thread = threading.Thread(target=self.read, daemon=True)
         self.thread.start()
 
     @staticmethod
-    def connect(path):
+    def connect(path, since_s=60):
         """None if nobody listens there yet."""
         connection = socket.socket(socket.AF_UNIX)
         try:
@@ -41,7 +41,7 @@ class Tail:
         except OSError:
             connection.close()
             return None
-        return Tail(connection)
+        return Tail(connection, since_s)
 
     def read(self):
         try:

@@ -28,7 +28,7 @@ class ThinPath(PoolTest):
         self.assert_lines_say_why()
         self.assert_socat_reads()
         self.replay()
-        self.replay("--from-snapshot")
+        self.replay("--since", "2s")
         self.replay_saved()
         self.assertEqual(self.controller.end(), 0)
 

@@ -65,9 +65,8 @@ struct ReplayOptions {
   std::string config = kConfigFile, state_dir, file, save, policy;
   std::vector<std::string> set;
   bool tail = false;
-  TailOptions lines;  ///< which lines --tail prints; its `json` also applies to the result
+  TailOptions lines;  ///< which lines --tail prints; `json` and `since_ms` also apply to a replay
   bool what_if = false;
-  bool from_snapshot = false;
   bool all_runs = false;
 };
 int replay(const ReplayOptions& options);

@@ -5,6 +5,7 @@
 #include <ctime>
 
 #include "drivers/config/spelling.h"
+#include "tools/base/wall_clock.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/socket_client.h"
 
@@ -17,8 +18,7 @@ void warn_of_short_history(const TailOptions& options) {
   const auto history = ask(options.socket, api::GetTailHistory{});
   if (history.ok() && history.value().reaches.count() < options.since_ms)
     fail("tail", "the controller has only the lines of the last " +
-                     actors::age_text(history.value().reaches) +
-                     "; `nemuri replay --tail` also prints older ones");
+                     actors::age_text(history.value().reaches));
 }
 
 /// Says that this name is not known. Empty: it is.
@@ -47,11 +47,22 @@ int check_names(const TailOptions& options) {
   return why.empty() ? 0 : fail("tail", why + "; waiting for such a VM until you press Ctrl-C", 0);
 }
 
-std::string clock_text(reactor::Duration wall) {
+std::tm local_time(reactor::Duration wall) {
   const std::time_t seconds = wall.count() / 1000;
-  std::tm local{};
-  localtime_r(&seconds, &local);
-  return fmt::format("{:%H:%M:%S}.{:03}", local, wall.count() % 1000);
+  std::tm out{};
+  localtime_r(&seconds, &out);
+  return out;
+}
+
+std::string clock_text(reactor::Duration wall) {
+  return fmt::format("{:%H:%M:%S}.{:03}", local_time(wall), wall.count() % 1000);
+}
+
+// A line has only the time of day.
+void print_new_day(reactor::Duration wall) {
+  const auto day_of = [](auto time) { return fmt::format("{:%A, %Y-%m-%d}", local_time(time)); };
+  static std::string day = day_of(wall_clock());
+  if (std::exchange(day, day_of(wall)) != day_of(wall)) fmt::print("-- {} --\n", day);
 }
 
 /// Yellow: a problem. Blue: asleep or suspending. Cyan: in progress. Green: complete or awake.
@@ -72,6 +83,7 @@ bool print_line(const TailOptions& options, const std::string& text) {
   api::TailLine line;
   const bool is_change = actors::from_json_text(text, line);
   if (is_change && !is_about(line, options.vm, options.host)) return false;
+  if (is_change && !options.json) print_new_day(line.wall);
   std::puts((options.json ? text
              : is_change  ? to_terminal(line, colour)
                           : actors::clean(text))

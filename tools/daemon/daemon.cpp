@@ -102,6 +102,10 @@ void Daemon::publish(const std::string& line) {
   commands_.publish(line);
 }
 
+bool Daemon::add_earlier_lines(const std::string& lines, reactor::Duration written) {
+  return tail_.add_earlier(lines, loop_.now() - std::max(wall_clock() - written, {}));
+}
+
 void Daemon::say(std::string_view from, std::string_view to, const actors::Reason& why) {
   const std::string& pool = config_.settings.pool;
   actors::JournalEntry entry;

@@ -54,6 +54,8 @@ class Daemon {
   reactor::Result<reactor::Unit> open();
   /// Sends a line to the readers of the tail.
   void publish(const std::string& line);
+  /// See TailStream::Reader.
+  bool add_earlier_lines(const std::string& lines, reactor::Duration written);
   /// Says something about the pool that no reconciler has decided, in the tail and the log.
   void say(std::string_view from, std::string_view to, const actors::Reason& why);
   /// Gives the hosts of config() access. Errors: refused, malformed.

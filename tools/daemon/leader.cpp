@@ -35,15 +35,18 @@ bool changes_policy(const actors::Settings& before, const actors::Settings& afte
   return before.policy != after.policy || std::ranges::any_of(after.hosts, has_other_role);
 }
 
-drivers::redis::StoreSettings store_settings(const Loaded& config, const DaemonParts& parts,
-                                             std::function<void()> replaced) {
+drivers::redis::StoreSettings store_settings(Daemon& daemon, std::function<void()> replaced) {
+  const Loaded& config = daemon.config();
+  const DaemonParts& parts = daemon.parts();
   return {.endpoint = parts.redis,
           .keys = drivers::redis::Keys{config.settings.pool},
           .lease_value = parts.holder.lease_value(),
           .redis = config.drivers.redis,
           .hosts = host_names(config),
           .window = config.settings.window,
-          .replaced = std::move(replaced)};
+          .replaced = std::move(replaced),
+          .tail_bytes = config.drivers.tail.history_bytes,
+          .earlier_lines = std::bind_front(&Daemon::add_earlier_lines, &daemon)};
 }
 
 }  // namespace
@@ -56,7 +59,7 @@ Leader::Leader(reactor::Loop& loop, RunOptions options, Daemon& daemon, PoolHost
       config_(daemon.config()),
       hosts_(hosts),
       relay_(relay),
-      stream_(loop, store_settings(config_, daemon.parts(), [this] { step_down(); }), relay_),
+      stream_(loop, store_settings(daemon, [this] { step_down(); }), relay_),
       controller_(
           loop,
           {hosts_.hypervisor(), hosts_.wake(), stream_, stream_, hosts_.cloud(), &definitions_},
@@ -111,6 +114,7 @@ actors::ControllerSetup Leader::setup() {
 
 void Leader::publish(const api::TailLine& change) {
   const std::string line = api::answer_line(change);
+  stream_.keep_line(line);
   daemon_.publish(line);
   page_.publish(line);
 }

@@ -105,13 +105,31 @@ void Proxy::Client::serve(const Words& command) {
   if (command[0] == "PING") return answer("+PONG\r\n");
   if (command[0] == "GET" && command[1] == proxy_.settings_.keys.proxies())
     return answer(as_reply(Value{Value::Kind::text, 0, to_string(proxy_.settings_.proxies), {}}));
-  if (command[0] != "XREAD")
-    return ask(command, [](Client& self, const auto& reply) { self.answer(as_reply(reply)); });
+  if (command[0] != "XREAD") return pass_on(command);
   const Duration block{
       actors::to_number(command[4], 1, kMaxBlock.count()).value_or(kMaxBlock.count())};
   blocked_ = {{"XREAD", "COUNT", command[2], "STREAMS", command[6], command[7]},
               proxy_.loop_.now() + block};
   read_commands();
+}
+
+// Samples, replies and a repeated info need not reach the disk. Very many words could collide in
+// Lua's hash, and block Redis.
+void Proxy::Client::pass_on(const Words& command) {
+  constexpr std::size_t kMaxWordsOfScript = 1'000;
+  static const std::string script =
+      std::string{kInMemory} + "return redis.call(ARGV[1], KEYS[1], unpack(ARGV, 2))";
+  const bool is_info = command[0] == "HSET";
+  const std::string info = is_info ? pki::digest_of(in_protocol(command)) : "";
+  const auto done = [info](Client& self, const Result<Value>& reply) {
+    if (reply.ok() && !info.empty()) self.saved_info_ = info;
+    self.answer(as_reply(reply));
+  };
+  const bool is_durable = is_info ? info != saved_info_ : command[0] != "XADD";
+  if (is_durable || command.size() > kMaxWordsOfScript) return ask(command, done);
+  Words words{"EVAL", script, "1", command[1], command[0]};
+  words.insert(words.end(), command.begin() + 2, command.end());
+  ask(words, done);
 }
 
 // The command is encoded again, so that Redis cannot understand it differently than we did.

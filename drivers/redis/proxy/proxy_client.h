@@ -35,6 +35,7 @@ class Proxy::Client {
   void rested();
   void read_next();
   void serve(const Words& command);
+  void pass_on(const Words& command);
   void ask(const Words& command, std::function<void(Client&, const reactor::Result<Value>&)> then);
   void read_commands();
   void commands_read(const reactor::Result<Value>& reply);
@@ -57,6 +58,7 @@ class Proxy::Client {
   Account* account_ = nullptr;  ///< null: an anonymous client
   reactor::Duration cost_before_login_{};
   std::size_t paid_bytes_ = 0;
+  std::string saved_info_;  ///< digest of its last HSET
 };
 
 /// The clients that have logged in with the same password. They share its limits.

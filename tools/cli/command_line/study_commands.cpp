@@ -34,12 +34,14 @@ void add_replay(CLI::App& app, int& exit_code) {
       ->check(CLI::ExistingFile);
   command.add_option("--save", options->save,
                      "Write journal and samples to this file; replay nothing");
-  CLI::Option* lines = command.add_flag(
-      "--tail", options->tail, "Print all lines of the tail that the journal has; replay nothing");
+  CLI::Option* lines = command.add_flag("--tail", options->tail,
+                                        "Print the saved lines of the tail; replay nothing");
   command.add_option("--vm", options->lines.vm, "With --tail: only this VM")->needs(lines);
   command.add_flag("--json", options->lines.json, "Print JSON");
   add_comparisons(command, *options);
-  command.add_flag("--from-snapshot", options->from_snapshot, "Begin at the last snapshot");
+  as_time(command.add_option("--since", options->lines.since_ms,
+                             "Only the last 5m, say, from the snapshot before them"))
+      ->excludes("--file");
   command.add_flag("--all", options->all_runs,
                    "Replay all runs of the controller, not only the last");
   on_pool(command, exit_code, Needs::records, options, cli::replay);

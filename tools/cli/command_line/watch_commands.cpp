@@ -50,7 +50,7 @@ void add_tail(CLI::App& app, int& exit_code) {
   command.add_option("--host", options->host, "Show only this host");
   command.add_flag("--json", options->json, "Print lines of JSON");
   as_time(command.add_option("--since", options->since_ms,
-                             "Begin with the lines of the last 30s, 10m or 1h"));
+                             "Begin with the lines of the last 10m or 3d"));
   on_pool(command, exit_code, Needs::controller, options, cli::tail);
 }
 

@@ -1,13 +1,10 @@
 #include <fstream>
-#include <map>
 #include <nlohmann/json.hpp>
 #include <utility>
 
 #include "actors/base/json.h"
-#include "drivers/redis/long_entries.h"
 #include "drivers/redis/wire.h"
 #include "tools/cli/replay/journal_source.h"
-#include "tools/sim/journal_lines.h"
 
 namespace tools::cli {
 
@@ -17,7 +14,6 @@ using actors::ports::JournalFields;
 using reactor::Errc;
 using reactor::Error;
 using reactor::Result;
-using reactor::Unit;
 
 namespace {
 
@@ -39,43 +35,74 @@ std::optional<HostSample> sample_from(const Json& in) {
   return std::move(sample).value();
 }
 
+constexpr std::string_view kEntryLine = R"({"journal")";
+
+std::optional<JournalFields> entry_in(const std::string& line) {
+  const Json parsed = actors::parse_json(line);
+  if (!parsed.is_object() || !parsed.contains("journal")) return std::nullopt;
+  return from_object(parsed["journal"]);
+}
+
+std::optional<std::vector<HostSample>> samples_in(const std::string& line,
+                                                  const actors::input::Stats& range) {
+  Json parsed = actors::parse_json(line);
+  if (!parsed.is_object() || parsed["stats"] != sim::range_name(range)) return std::nullopt;
+  std::vector<HostSample> out;
+  for (const Json& one : parsed["samples"]) {
+    auto sample = sample_from(one);
+    if (!sample) return std::nullopt;
+    out.push_back(*std::move(sample));
+  }
+  return out;
+}
+
 class FileSource final : public JournalSource {
  public:
-  Result<std::vector<JournalFields>> entries() override { return entries_; }
-
-  Result<std::vector<HostSample>> samples(const actors::input::Stats& range) override {
-    const auto found = samples_.find(sim::range_name(range));
-    if (found != samples_.end()) return found->second;
-    return Error{Errc::malformed, "no samples " + sim::range_name(range)};
+  FileSource(std::string path, std::ifstream in) : path_(std::move(path)), in_(std::move(in)) {
+    advance();
   }
 
-  bool take(const Json& line) {
-    if (!line.is_object()) return false;
-    return line.contains("journal") ? take_entry(line["journal"]) : take_samples(line);
+  Result<std::string> last_run() override {
+    std::ifstream in{path_};
+    std::string last;
+    for (std::string line; std::getline(in, line);)
+      if (line.starts_with(kEntryLine)) last.swap(line);
+    return StoredEntry{entry_in(last).value_or(JournalFields{}), {}}.field("run");
   }
 
  private:
-  bool take_entry(const Json& in) {
-    const auto fields = from_object(in);
-    if (fields) entries_.push_back(drivers::redis::fit_entry(*fields));
-    return fields.has_value();
+  Result<std::optional<StoredEntry>> read() override {
+    if (!line_) return std::optional<StoredEntry>{};
+    auto fields = entry_in(*line_);
+    if (!fields) return foreign_line(number_);
+    StoredEntry out{*std::move(fields), {}};
+    const std::int64_t first = number_ + 1;
+    std::vector<std::string> lines;
+    for (advance(); line_ && line_->starts_with(R"({"s)"); advance())
+      out.bytes += lines.emplace_back(*std::move(line_)).size();
+    out.samples = [this, first, lines = std::move(lines), at = std::size_t{0}](
+                      const auto& range) mutable -> Result<std::vector<HostSample>> {
+      if (at == lines.size()) return Error{Errc::malformed, "no samples " + sim::range_name(range)};
+      if (auto samples = samples_in(lines[at++], range)) return *std::move(samples);
+      return foreign_line(first + static_cast<std::int64_t>(at) - 1);
+    };
+    return std::optional{std::move(out)};
   }
 
-  bool take_samples(const Json& line) {
-    if (!line.contains("stats") || !line.contains("samples") || !line["stats"].is_string())
-      return false;
-    std::vector<HostSample>& samples = samples_[line["stats"].get<std::string>()];
-    for (const Json& one : line["samples"]) {
-      auto sample = sample_from(one);
-      if (!sample) return false;
-      samples.push_back(*std::move(sample));
-    }
-    return true;
+  void advance() {
+    ++number_;
+    if (!std::getline(in_, line_.emplace())) line_.reset();
   }
 
-  std::vector<JournalFields> entries_;
-  std::map<std::string, std::vector<HostSample>>
-      samples_;  ///< the key is journal::name_of() of their range
+  Error foreign_line(std::int64_t number) const {
+    return {Errc::malformed,
+            path_ + ":" + std::to_string(number) + ": this line is not from --save"};
+  }
+
+  const std::string path_;
+  std::ifstream in_;
+  std::optional<std::string> line_;  ///< the next one; none: the file has ended
+  std::int64_t number_ = 0;          ///< of that line
 };
 
 }  // namespace
@@ -83,37 +110,7 @@ class FileSource final : public JournalSource {
 Result<std::unique_ptr<JournalSource>> open_file(const std::string& path) {
   std::ifstream in{path};
   if (!in) return Error{Errc::unreachable, path + " cannot be read"};
-  auto source = std::make_unique<FileSource>();
-  std::string text;
-  for (int line = 1; std::getline(in, text); ++line) {
-    const Json parsed = actors::parse_json(text);
-    if (parsed.is_discarded() || !source->take(parsed))
-      return Error{Errc::malformed,
-                   path + ":" + std::to_string(line) + ": this line is not from --save"};
-  }
-  return std::unique_ptr<JournalSource>{std::move(source)};
-}
-
-Result<Unit> save(JournalSource& source, const std::string& path) {
-  const auto entries = source.entries();
-  if (!entries.ok()) return entries.error();
-  std::ofstream out{path};
-  for (const JournalFields& stored : entries.value()) {
-    JournalFields fields = stored;  // NOLINT(performance-unnecessary-copy-initialization)
-    for (auto& [name, text] : fields) {
-      if (name != "state") continue;
-      auto state = drivers::redis::expand_state(std::move(text));
-      if (!state.ok()) return state.error();
-      text = std::move(state).value();
-    }
-    const auto lines =
-        sim::lines_of(fields, [&](const auto& range) { return source.samples(range); });
-    if (!lines.ok()) return lines.error();
-    out << lines.value();
-  }
-  out.flush();
-  if (!out) return Error{Errc::refused, path + " cannot be written"};
-  return Unit{};
+  return std::unique_ptr<JournalSource>{std::make_unique<FileSource>(path, std::move(in))};
 }
 
 }  // namespace tools::cli

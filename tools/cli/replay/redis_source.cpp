@@ -1,6 +1,9 @@
+#include <deque>
 #include <optional>
+#include <sstream>
 #include <utility>
 
+#include "actors/base/text.h"
 #include "drivers/redis/keys.h"
 #include "drivers/redis/server.h"
 #include "drivers/redis/wire.h"
@@ -11,16 +14,16 @@
 namespace tools::cli {
 
 using actors::ports::HostSample;
-using actors::ports::JournalFields;
+using drivers::redis::Entry;
 using reactor::Errc;
 using reactor::Error;
 using reactor::Result;
+using reactor::Unit;
 
 namespace {
 
 constexpr reactor::Duration kRedisTimeout{10'000};  // a page with snapshots can take long
-constexpr const char* kPage = "200";
-constexpr std::size_t kPageEntries = 200;
+constexpr int kPageEntries = 200;
 
 class RedisSource final : public JournalSource {
  public:
@@ -28,24 +31,80 @@ class RedisSource final : public JournalSource {
               std::unique_ptr<RedisCopy> copy)
       : copy_(std::move(copy)), keys_(pool), redis_(std::move(endpoint)) {}
 
-  // Reads the journal in pages, so that no reply of Redis is large.
-  Result<std::vector<JournalFields>> entries() override {
-    std::vector<JournalFields> out;
-    for (std::string from = "-";;) {
-      const auto reply =
-          redis_.ask({"XRANGE", keys_.journal(), from, "+", "COUNT", kPage}, kRedisTimeout);
-      const auto page = reply.ok() ? parse_entries(reply.value()) : reply.error();
-      if (!page.ok()) return page.error();
-      for (const drivers::redis::Entry& entry : page.value())
-        out.push_back(entry.fields);
-      if (page.value().size() < kPageEntries) return out;
-      from = "(" + page.value().back().id.text;
+  // A snapshot may have been written after some later turns. So this goes back to its own turn.
+  Result<Unit> seek(reactor::Duration since) {
+    const auto last = page("XREVRANGE", keys_.journal(), "+", 1);
+    if (!last.ok()) return last.error();
+    if (last.value().empty()) return Unit{};
+    const auto end =
+        static_cast<std::int64_t>(drivers::redis::as_numbers(last.value()[0].id).first);
+    begin_ = std::to_string(std::max<std::int64_t>(end - since.count(), 0));
+    std::optional<std::int64_t> state_turn;
+    for (std::string from = begin_;;) {
+      auto entries = page("XREVRANGE", keys_.journal(), from);
+      if (!entries.ok()) return entries.error();
+      if (entries.value().empty()) return Unit{};
+      for (auto& [id, fields] : std::move(entries).value()) {
+        const StoredEntry entry{std::move(fields), {}};
+        const auto turn = actors::to_number(entry.field("turn"));
+        const bool is_turn = entry.field("kind") == "turn";
+        if (is_turn && state_turn && turn <= state_turn) return Unit{};
+        if (!is_turn && !state_turn) state_turn = turn;
+        from_ = id.text;
+        from = "(" + id.text;
+        if (state_turn == 0) return Unit{};
+      }
     }
+  }
+
+  Result<std::string> last_run() override {
+    const auto last = page("XREVRANGE", keys_.journal(), "+", 1);
+    if (!last.ok()) return last.error();
+    return last.value().empty() ? "" : StoredEntry{last.value()[0].fields, {}}.field("run");
+  }
+
+  Result<bool> read_tail(const Line& line) override {
+    for (std::string from = begin_;;) {
+      const auto entries = page("XRANGE", keys_.tail(), from);
+      if (!entries.ok()) return entries.error();
+      if (entries.value().empty()) return true;
+      for (const Entry& entry : entries.value()) {
+        std::istringstream lines{entry.fields.empty() ? "" : entry.fields[0].second};
+        for (std::string text; std::getline(lines, text);)
+          line(text);
+      }
+      from = "(" + entries.value().back().id.text;
+    }
+  }
+
+ private:
+  /// `command`: XRANGE or XREVRANGE. Pages keep the replies of Redis small.
+  Result<std::vector<Entry>> page(const std::string& command, const std::string& key,
+                                  const std::string& from, int count = kPageEntries) {
+    const auto reply = redis_.ask(
+        {command, key, from, command == "XRANGE" ? "+" : "-", "COUNT", std::to_string(count)},
+        kRedisTimeout);
+    return reply.ok() ? parse_entries(reply.value()) : reply.error();
+  }
+
+  // A page that is not full is the last one, even if the controller goes on writing.
+  Result<std::optional<StoredEntry>> read() override {
+    if (page_.empty() && !from_.empty()) {
+      auto entries = page("XRANGE", keys_.journal(), from_);
+      if (!entries.ok()) return entries.error();
+      std::ranges::move(std::move(entries).value(), std::back_inserter(page_));
+      from_ = std::ssize(page_) < kPageEntries ? "" : "(" + page_.back().id.text;
+    }
+    if (page_.empty()) return std::optional<StoredEntry>{};
+    StoredEntry out{std::move(page_.front().fields),
+                    [this](const auto& range) { return samples(range); }};
+    page_.pop_front();
+    return std::optional{std::move(out)};
   }
 
   // Returns the samples that the controller got, except those that Redis has dropped since. Reads
   // one at a time, because a host may have replaced them by very long entries.
-  Result<std::vector<HostSample>> samples(const actors::input::Stats& range) override {
+  Result<std::vector<HostSample>> samples(const actors::input::Stats& range) {
     drivers::redis::ReadBatch read{range.host};
     const std::string& last = read.batch.last.text;
     for (std::string from = range.first.text; last != range.last.text; from = "(" + last) {
@@ -59,24 +118,24 @@ class RedisSource final : public JournalSource {
     return std::move(read.batch.samples);
   }
 
- private:
   std::unique_ptr<RedisCopy> copy_;  ///< null: we read the pool's Redis itself
   drivers::redis::Keys keys_;
   drivers::redis::BlockingClient redis_;
+  std::string begin_ = "-";  ///< the first id that was asked for
+  std::string from_ = "-";   ///< of the journal's next page; empty: there is none
+  std::deque<Entry> page_;
 };
 
-Result<std::unique_ptr<JournalSource>> open_copy(const drivers::config::Loaded& config) {
+Result<std::unique_ptr<RedisSource>> open_copy(const drivers::config::Loaded& config) {
   auto copy = RedisCopy::start(config.drivers.state_dir);
   if (!copy.ok()) return copy.error();
   drivers::redis::Endpoint endpoint;
   endpoint.unix_path = copy.value()->socket();
-  return std::unique_ptr<JournalSource>{std::make_unique<RedisSource>(
-      std::move(endpoint), config.settings.pool, std::move(copy).value())};
+  return std::make_unique<RedisSource>(std::move(endpoint), config.settings.pool,
+                                       std::move(copy).value());
 }
 
-}  // namespace
-
-Result<std::unique_ptr<JournalSource>> open_redis(const drivers::config::Loaded& config) {
+Result<std::unique_ptr<RedisSource>> open_pool(const drivers::config::Loaded& config) {
   auto endpoint = drivers::redis::endpoint_of(config.drivers, config.settings.pool);
   if (!endpoint.ok()) return endpoint.error();
   if (config.drivers.redis.url.empty()) {
@@ -86,8 +145,18 @@ Result<std::unique_ptr<JournalSource>> open_redis(const drivers::config::Loaded&
       return Error{Errc::refused, "cannot read the journal in " + config.drivers.state_dir +
                                       "; try again as root"};
   }
-  return std::unique_ptr<JournalSource>{
-      std::make_unique<RedisSource>(std::move(endpoint).value(), config.settings.pool, nullptr)};
+  return std::make_unique<RedisSource>(std::move(endpoint).value(), config.settings.pool, nullptr);
+}
+
+}  // namespace
+
+Result<std::unique_ptr<JournalSource>> open_redis(const drivers::config::Loaded& config,
+                                                  reactor::Duration since) {
+  auto source = open_pool(config);
+  if (!source.ok()) return source.error();
+  if (since > reactor::Duration{})
+    if (const auto found = source.value()->seek(since); !found.ok()) return found.error();
+  return std::unique_ptr<JournalSource>{std::move(source).value()};
 }
 
 }  // namespace tools::cli

@@ -22,84 +22,63 @@
 
 namespace tools::cli {
 
-using actors::EntryKind;
 using actors::JournalEntry;
 using reactor::Result;
 
 namespace {
 
-std::string field_of(const actors::ports::JournalFields& fields, std::string_view wanted) {
-  for (const auto& [name, text] : fields)
-    if (name == wanted) return text;
-  return {};
-}
+/// Gives the entries of the last run or of all runs, with their states and samples.
+class ChosenEntries {
+ public:
+  /// `run`: empty for all.
+  ChosenEntries(JournalSource& source, std::string run) : source_(source), run_(std::move(run)) {}
 
-struct ChosenRuns {
-  std::vector<JournalEntry> entries;
+  Result<std::optional<JournalEntry>> next() {
+    for (;;) {
+      auto stored = source_.next();
+      if (!stored.ok()) return stored.error();
+      if (!stored.value()) return std::optional<JournalEntry>{};
+      if (is_chosen(*stored.value())) return complete(*std::move(stored).value());
+    }
+  }
+
+  std::int64_t count = 0;
+  std::int64_t outdated = 0;       ///< entries that an earlier version wrote
   std::set<std::string> left_out;  ///< the ids of earlier runs
+
+ private:
+  bool is_chosen(const StoredEntry& entry) {
+    const bool is_other = !run_.empty() && entry.field("run") != run_;
+    if (is_other) left_out.insert(entry.field("run"));
+    if (is_other) return false;
+    const bool is_old =
+        actors::to_number(entry.field("v"), 1, actors::kJournalFormat - 1).has_value();
+    ++(is_old ? outdated : count);
+    return !is_old;
+  }
+
+  static Result<std::optional<JournalEntry>> complete(StoredEntry stored) {
+    auto read = actors::read_entry(std::exchange(stored.fields, {}));
+    if (!read.ok()) return read.error();
+    JournalEntry entry = std::move(read).value();
+    if (entry.state) {
+      auto state = drivers::redis::expand_state(*std::move(entry.state));
+      if (!state.ok()) return state.error();
+      entry.state = std::move(state).value();
+    }
+    for (actors::Input& input : entry.inputs) {
+      auto* stats = std::get_if<actors::input::Stats>(&input);
+      if (!stats) continue;
+      auto samples = stored.samples(*stats);
+      if (!samples.ok()) return samples.error();
+      stats->samples = std::move(samples).value();
+    }
+    return std::optional{std::move(entry)};
+  }
+
+  JournalSource& source_;
+  const std::string run_;
 };
-
-// Reads the entries of the last run, or of all runs. Sorts them by run and turn, because some may
-// have been written late, after Redis was unreachable.
-Result<ChosenRuns> read_runs(JournalSource& source, const ReplayOptions& options) {
-  auto entries = source.entries();
-  if (!entries.ok()) return entries.error();
-  const std::string last = entries.value().empty() ? "" : field_of(entries.value().back(), "run");
-  const auto is_unused = [&](const auto& field) {
-    return options.tail && (field.first == "inputs" || field.first == "effects");
-  };
-  ChosenRuns out;
-  std::size_t old = 0;
-  auto all = std::move(entries).value();
-  for (auto& fields : all) {
-    if (!options.all_runs && !options.tail && field_of(fields, "run") != last) {
-      out.left_out.insert(field_of(fields, "run"));
-      continue;
-    }
-    if (actors::to_number(field_of(fields, "v"), 1, actors::kJournalFormat - 1)) {
-      ++old;
-      continue;
-    }
-    std::erase_if(fields, is_unused);
-    auto entry = actors::read_entry(std::exchange(fields, {}));
-    if (!entry.ok()) return entry.error();
-    out.entries.push_back(std::move(entry).value());
-  }
-  if (old > 0)
-    fmt::print(stderr,
-               "nemuri replay: skipped {} entries that an earlier version of nemuri wrote\n", old);
-  std::ranges::stable_sort(out.entries, {},
-                           [](const JournalEntry& e) { return std::pair{e.run, e.turn}; });
-  return out;
-}
-
-// Drops all entries before the last snapshot that is followed by a turn. The replay then starts as
-// if Redis had trimmed the older part of the journal.
-void keep_from_snapshot(std::vector<JournalEntry>& entries) {
-  const auto is = [](EntryKind kind) {
-    return [kind](const JournalEntry& entry) { return entry.kind == kind; };
-  };
-  const auto turn = std::find_if(entries.rbegin(), entries.rend(), is(EntryKind::turn));
-  const auto last = std::find_if(turn, entries.rend(), is(EntryKind::snapshot));
-  if (last != entries.rend()) entries.erase(entries.begin(), last.base() - 1);
-}
-
-// Expands the entry's state, and adds its samples.
-Result<reactor::Unit> fill(JournalSource& source, JournalEntry& entry) {
-  if (entry.state) {
-    auto state = drivers::redis::expand_state(*std::move(entry.state));
-    if (!state.ok()) return state.error();
-    entry.state = std::move(state).value();
-  }
-  for (actors::Input& input : entry.inputs) {
-    auto* stats = std::get_if<actors::input::Stats>(&input);
-    if (!stats) continue;
-    auto samples = source.samples(*stats);
-    if (!samples.ok()) return samples.error();
-    stats->samples = std::move(samples).value();
-  }
-  return reactor::Unit{};
-}
 
 // Shows both texts around their first difference. They are cleaned, as they contain XML from hosts.
 int report(const actors::Difference& different, bool json) {
@@ -118,29 +97,42 @@ int report(const actors::Difference& different, bool json) {
   return kFailed;
 }
 
-void say_identical(const actors::Replay& replay, const ChosenRuns& runs, bool json) {
+void say_identical(const actors::Replay& replay, const ChosenEntries& runs, bool json) {
   if (json)
-    return void(print_answer(ReplayIdentical{true, replay.turns(), std::ssize(runs.entries),
-                                             replay.states(), replay.passed_over(),
-                                             std::ssize(runs.left_out)}));
+    return void(print_answer(ReplayIdentical{true, replay.turns(), runs.count, replay.states(),
+                                             replay.passed_over(), std::ssize(runs.left_out)}));
   fmt::print("{} turns of {} entries replayed, {} states compared: identical\n", replay.turns(),
-             runs.entries.size(), replay.states());
+             runs.count, replay.states());
   if (replay.holes() > 0)
     fmt::print("skipped {} turns in {} gaps, where Redis has lost entries or samples\n",
                replay.passed_over(), replay.holes());
 }
 
-void say_left_out(std::size_t runs) {
-  if (runs == 0) return;
-  fmt::print("this replay leaves out {} earlier run{} of the controller; --all replays every run\n",
-             runs, runs == 1 ? "" : "s");
+void say_left_out(const ChosenEntries& entries, bool json) {
+  if (entries.outdated > 0)
+    fmt::print(stderr,
+               "nemuri replay: skipped {} entries that an earlier version of nemuri wrote\n",
+               entries.outdated);
+  if (const std::size_t runs = entries.left_out.size(); runs > 0 && !json)
+    fmt::print(
+        "this replay leaves out {} earlier run{} of the controller; --all replays every run\n",
+        runs, runs == 1 ? "" : "s");
 }
 
-int print_tail(const std::vector<JournalEntry>& entries, const TailOptions& options) {
+int print_tail(JournalSource& source, const TailOptions& options) {
   bool any = false;
-  for (const JournalEntry& entry : entries)
-    for (const actors::Change& change : entry.changes)
-      any |= print_line(options, api::answer_line(tail_line(entry, change)));
+  const auto print = [&](const std::string& line) { any |= print_line(options, line); };
+  const auto has_lines = source.read_tail(print);
+  if (!has_lines.ok()) return fail("replay", has_lines.error().detail);
+  ChosenEntries entries{source, {}};
+  while (!has_lines.value()) {
+    const auto next = entries.next();
+    if (!next.ok()) return fail("replay", next.error().detail);
+    if (!next.value()) break;
+    for (const actors::Change& change : next.value()->changes)
+      print(api::answer_line(tail_line(*next.value(), change)));
+  }
+  say_left_out(entries, options.json);
   if (any || options.vm.empty()) return 0;
   return fail("replay", "the journal has no line about a VM '" + options.vm + "'");
 }
@@ -167,14 +159,15 @@ int simulate(const RecordedLoads& loads, const actors::Reconciler* last, std::in
   return sim::simulate(then);
 }
 
-int run(JournalSource& source, ChosenRuns runs, const ReplayOptions& options) {
+int run(ChosenEntries runs, const ReplayOptions& options) {
   actors::Replay replay;
   RecordedLoads loads;
   std::int64_t migrations = 0;
-  for (JournalEntry& next : runs.entries) {
-    JournalEntry entry = std::move(next);  // frees its state and samples after this turn
-    const auto filled = fill(source, entry);
-    if (!filled.ok()) return fail("replay", filled.error().detail);
+  for (;;) {
+    const auto next = runs.next();
+    if (!next.ok()) return fail("replay", next.error().detail);
+    if (!next.value()) break;
+    const JournalEntry& entry = *next.value();
     const auto different = replay.feed(entry);
     if (!different.ok()) return fail("replay", different.error().detail);
     if (different.value()) return report(*different.value(), options.lines.json);
@@ -184,6 +177,7 @@ int run(JournalSource& source, ChosenRuns runs, const ReplayOptions& options) {
       return change.kind == actors::ActorKind::migration && change.to == "complete";
     });
   }
+  say_left_out(runs, options.lines.json);
   if (replay.turns() == 0)
     return fail("replay",
                 "nothing to replay: the journal has no turn after a full state of the pool. The "
@@ -200,20 +194,19 @@ int replay(const ReplayOptions& options) {
                                      : std::optional{drivers::config::Loaded{}};
   if (!config) config = load_last_good(options.config);
   if (!config) return kBadUsage;
-  auto opened = options.file.empty() ? open_redis(*config) : open_file(options.file);
+  auto opened = options.file.empty()
+                    ? open_redis(*config, reactor::Duration{options.lines.since_ms})
+                    : open_file(options.file);
   if (!opened.ok()) return fail("replay", opened.error().detail);
   const std::unique_ptr<JournalSource> source = std::move(opened).value();
   if (!options.save.empty()) {
     const auto saved = save(*source, options.save);
     return saved.ok() ? 0 : fail("replay", saved.error().detail);
   }
-  auto runs = read_runs(*source, options);
-  if (!runs.ok()) return fail("replay", runs.error().detail);
-  if (options.tail) return print_tail(runs.value().entries, options.lines);
-  ChosenRuns chosen = std::move(runs).value();
-  if (options.from_snapshot) keep_from_snapshot(chosen.entries);
-  if (!options.lines.json) say_left_out(chosen.left_out.size());
-  return run(*source, std::move(chosen), options);
+  if (options.tail) return print_tail(*source, options.lines);
+  const auto last = options.all_runs ? std::string{} : source->last_run();
+  if (!last.ok()) return fail("replay", last.error().detail);
+  return run({*source, last.value()}, options);
 }
 
 }  // namespace tools::cli
