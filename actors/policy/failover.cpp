@@ -40,8 +40,10 @@ class Outage {
   // A VM that is too large for any spare counts as the largest, so that it does not wake all hosts.
   bool fits(const Sizes& spares, Kib largest) const {
     std::vector<Kib> free = free_;
-    free.insert(free.end(), std::next(spares.begin(), std::min(spares_fail_, std::ssize(spares))),
-                spares.end());
+    free.insert(
+        free.end(),
+        std::next(spares.begin(), std::clamp<std::int64_t>(spares_fail_, 0, std::ssize(spares))),
+        spares.end());
     return std::ranges::all_of(homeless_, [&](Kib vm) {
       const auto gap =
           std::ranges::find_if(free, [&](Kib left) { return std::min(vm, largest) <= left; });
