@@ -3,7 +3,7 @@
 // An agent waits for its commands with a blocking read. A proxy has one connection for all agents,
 // so it cannot pass such a read on. Instead, the writer of a command adds the host's name to one
 // more stream, and the proxy waits on that. If a ring is missed, the agent gets its command with
-// its next read, a second later.
+// its next read, within five seconds.
 #pragma once
 
 #include "drivers/redis/connection.h"

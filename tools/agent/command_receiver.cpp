@@ -15,7 +15,7 @@ namespace {
 using drivers::redis::Value;
 using reactor::Duration;
 
-constexpr Duration kBlock{1'000}, kPauseAfterRefusal{1'000};
+constexpr Duration kBlock{5'000}, kPauseAfterRefusal{1'000};
 constexpr auto kAtOnce = "16";
 
 std::int64_t highest_epoch(const Value& entries) {

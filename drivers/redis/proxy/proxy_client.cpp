@@ -28,7 +28,7 @@ constexpr std::size_t kReadAtOnce = 16'384;  ///< bytes; decrypting many tiny re
 
 constexpr std::size_t kMaxOfAccount = 2 * kConnectionsOfAgent;
 constexpr std::size_t kMaxUnsent = 256 << 10;  ///< bytes of answers that a client has not read
-constexpr Duration kMaxBlock{1'000}, kWarnEvery{60'000};
+constexpr Duration kMaxBlock{5'000}, kWarnEvery{60'000};
 constexpr std::string_view kWrongPassword = "-WRONGPASS invalid user or password\r\n";
 
 Duration cost_of(std::size_t bytes) {
