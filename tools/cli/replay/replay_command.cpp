@@ -33,12 +33,13 @@ class ChosenEntries {
   /// `run`: empty for all.
   ChosenEntries(JournalSource& source, std::string run) : source_(source), run_(std::move(run)) {}
 
-  Result<std::optional<JournalEntry>> next() {
+  /// Without `is_complete`, only their changes can be used.
+  Result<std::optional<JournalEntry>> next(bool is_complete = true) {
     for (;;) {
       auto stored = source_.next();
       if (!stored.ok()) return stored.error();
       if (!stored.value()) return std::optional<JournalEntry>{};
-      if (is_chosen(*stored.value())) return complete(*std::move(stored).value());
+      if (is_chosen(*stored.value())) return read(*std::move(stored).value(), is_complete);
     }
   }
 
@@ -57,10 +58,15 @@ class ChosenEntries {
     return !is_old;
   }
 
-  static Result<std::optional<JournalEntry>> complete(StoredEntry stored) {
-    auto read = actors::read_entry(std::exchange(stored.fields, {}));
-    if (!read.ok()) return read.error();
-    JournalEntry entry = std::move(read).value();
+  static Result<std::optional<JournalEntry>> read(StoredEntry stored, bool is_complete) {
+    const auto is_long = [](const auto& one) {
+      return one.first == "inputs" || one.first == "effects";
+    };
+    if (!is_complete) std::erase_if(stored.fields, is_long);
+    auto parsed = actors::read_entry(std::exchange(stored.fields, {}));
+    if (!parsed.ok()) return parsed.error();
+    JournalEntry entry = std::move(parsed).value();
+    if (!is_complete) return std::optional{std::move(entry)};
     if (entry.state) {
       auto state = drivers::redis::expand_state(*std::move(entry.state));
       if (!state.ok()) return state.error();
@@ -126,7 +132,7 @@ int print_tail(JournalSource& source, const TailOptions& options) {
   if (!has_lines.ok()) return fail("replay", has_lines.error().detail);
   ChosenEntries entries{source, {}};
   while (!has_lines.value()) {
-    const auto next = entries.next();
+    const auto next = entries.next(false);
     if (!next.ok()) return fail("replay", next.error().detail);
     if (!next.value()) break;
     for (const actors::Change& change : next.value()->changes)
