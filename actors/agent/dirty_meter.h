@@ -15,8 +15,11 @@ class DirtyMeter {
   /// Call this with each sample of the VM. After `read`, call take() before the next measurement
   /// can start.
   Action step(reactor::Instant now, Mcores cpu) {
-    const bool rests = state_ == State::idle && (cpu < kMinCpu || (now < due_ && cpu < cpu_ * 2));
-    return rests ? Action::none : advance(now, cpu);
+    return rests(now, cpu) ? Action::none : advance(now, cpu);
+  }
+  /// True if step() would change nothing.
+  bool rests(reactor::Instant now, Mcores cpu) const {
+    return state_ == State::idle && (cpu < kMinCpu || (now < due_ && cpu < cpu_ * 2));
   }
   /// What the guest has changed during the period. None: the start or the read has failed.
   void take(reactor::Instant now, std::optional<Kib> changed);

@@ -96,6 +96,7 @@ bool Controller::end_turn() {
   if (inbox_.empty()) return false;
   report_unread_samples();
   std::vector<Input> inputs = std::exchange(inbox_, {});
+  inbox_.reserve(inputs.size());
   const reactor::Instant now = loop_.now();
   const Turn turn = reconciler_.turn(now, inputs);
   auto entry = journal_.turn(now, setup_.wall_clock(), std::move(inputs), turn);
@@ -254,9 +255,11 @@ void Controller::disconnected(const HostId& host, std::string why) {
   put(input::Disconnected{host, std::move(why)});
 }
 
-void Controller::stats(ports::StatsBatch batch) {
-  put(input::Stats{std::move(batch.host), std::move(batch.first), std::move(batch.last),
-                   batch.malformed, std::move(batch.samples)});
+// Samples have no texts that need cleaning.
+void Controller::stats(ports::StatsBatch&& batch) {
+  inbox_.emplace_back(input::Stats{std::move(batch.host), std::move(batch.first),
+                                   std::move(batch.last), batch.malformed,
+                                   std::move(batch.samples)});
 }
 
 void Controller::leading(ports::Leadership lead) {

@@ -86,7 +86,7 @@ class Controller final : public ports::HypervisorListener, public ports::StoreLi
   void disconnected(const HostId& host, std::string why) override;
   void domain_event(ports::EventReport domain_event) override;
   void stats(ports::MigrationStats stats) override;
-  void stats(ports::StatsBatch batch) override;
+  void stats(ports::StatsBatch&& batch) override;
   void reply(ports::Reply reply) override;
   void deleted(HostId host, std::string why) override;
   void leading(ports::Leadership lead) override;

@@ -52,6 +52,10 @@ bool Account::book(reactor::Instant t, std::int64_t milliwatts, const Doing& doi
   return true;
 }
 
+void Account::extend(reactor::Instant t, Cause state) {
+  if (read_ && t > t_) book(t, milliwatts_, {.state = state});
+}
+
 // Returns the whole millijoules since the last reading. Keeps the remainder for the next one.
 std::int64_t Account::integrate(Duration time, std::int64_t milliwatts) {
   const std::int64_t twice_uj = (milliwatts_ + milliwatts) * time.count() + rest_;

@@ -52,6 +52,8 @@ class Account {
   /// Books the energy used since the last reading. Returns false and books nothing if the reading
   /// is negative, above 1 MW, or not newer than the last one.
   bool book(reactor::Instant t, std::int64_t milliwatts, const Doing& doing);
+  /// Books the last reading again, as if nothing had changed until `t`.
+  void extend(reactor::Instant t, Cause state);
 
   const Energy& energy() const { return energy_; }
   struct VmEnergy {

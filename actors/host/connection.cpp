@@ -10,10 +10,11 @@ using reactor::Instant;
 
 Duration pause_after(const ports::HostInfo& info) {
   constexpr std::size_t kOfHost = 4'000, kOfVm = 100, kEachMs = 32;  // bytes
+  static const std::size_t kEmpty = json_text(ports::Attachments{}).size();
   std::size_t length = kOfHost;
   for (const ports::InventoryVm& vm : info.vms)
     length += kOfVm + vm.name.size() + (vm.unmovable ? vm.unmovable->size() : 0) +
-              json_text(vm.attachments).size();
+              (vm.attachments == ports::Attachments{} ? kEmpty : json_text(vm.attachments).size());
   return Duration{length / kEachMs};
 }
 

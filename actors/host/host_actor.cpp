@@ -109,7 +109,8 @@ Instant HostActor::reconcile(const HostContext& context, const HostLoad& load,
     tell(context, Released{});  // no wake during the repair
   if (state() == unreachable && was_stopped()) note_power(LastPower::switched_off);
   if (state() == unreachable) tell(context, Recorded{record_.last_power()});
-  tell(context, Connected{connected()});
+  if (state() != awake || !connected() || !power_.is_connected())
+    tell(context, Connected{connected()});
   if (has_fresh_sample(context, load)) tell(context, Sampled{load.sampled_at()});
   if (info_ && info_->state == ports::AgentState::down && demand.residents == 0)
     tell(context, ReportedDown{});

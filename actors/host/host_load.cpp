@@ -47,8 +47,10 @@ std::optional<Mcores> HostLoad::Window::average(const Settings& settings) const 
 
 bool HostLoad::take(Instant now, const ports::HostSample& sample, const Settings& settings,
                     std::optional<Mcores> capacity) {
-  if (sample.boot != boot_) *this = {};
-  boot_ = sample.boot;
+  if (sample.boot != boot_) {
+    *this = {};
+    boot_ = sample.boot;
+  }
   if (offset_ && sample.t <= t_) return false;
   if (offset_ && sample.t - sample.dt - t_ >= settings.power.unreachable_after) {
     window_ = {};  // samples from before the gap are outdated
@@ -63,9 +65,10 @@ bool HostLoad::take(Instant now, const ports::HostSample& sample, const Settings
   memory_ = sample.use.memory;
   pressure_ = sample.pressure;
   io_ = sample.use.io;
+  std::vector<Mcores> unused;
   while (!slots_.empty() && slots_.front().t <= sample.t - settings.window)
-    drop_oldest();
-  slots_.push_back({sample.t, sample.dt, latest_, {}});
+    unused = drop_oldest();
+  slots_.push_back({sample.t, sample.dt, latest_, std::move(unused)});
   window_.add(sample.dt, latest_);
   saturated_ = capacity > Mcores{} && latest_.count * 100 >= capacity->count * kSaturatedPct;
   take_vms(sample);
@@ -74,16 +77,18 @@ bool HostLoad::take(Instant now, const ports::HostSample& sample, const Settings
   return true;
 }
 
-// A window contains the oldest slot only if it covers all slots.
-void HostLoad::drop_oldest() {
+// A window contains the oldest slot only if it covers all slots. Returns the slot's list, so that
+// the next one needs no new memory.
+std::vector<Mcores> HostLoad::drop_oldest() {
   Duration all{};
   for (const Slot& slot : slots_)
     all += slot.dt;
-  const Slot& old = slots_.front();
+  Slot old = std::move(slots_.front());
+  slots_.erase(slots_.begin());
   if (window_.covered == all) window_.add(-old.dt, old.cpu);
   for (std::size_t i = 0; i < std::min(vms_.size(), old.vms.size()); ++i)
     if (vms_[i].window.covered == all) vms_[i].window.add(-old.dt, old.vms[i]);
-  slots_.erase(slots_.begin());
+  return std::move(old.vms);
 }
 
 // Keeps vms_ sorted, so that find() is fast even if a host reports thousands of VMs.
@@ -119,7 +124,7 @@ void HostLoad::take_vms(const ports::HostSample& sample) {
     load.slot.add(sample.dt, load.latest + load.lack);
     load.learn_wait(sample.dt, vms[i].use.cpu_wait);
   }
-  sum_up();
+  demand_.reset();
 }
 
 // Makes vms_ list the same VMs as the sample. If a VM leaves and comes back, its average starts
@@ -226,7 +231,7 @@ Kib HostLoad::take_peak_need(const VmId& vm) {
 
 // A moving average over about the window's length. It needs no second list of samples.
 void HostLoad::VmLoad::learn_wait(Duration dt, Mcores latest_wait) {
-  if (window.covered > Duration{})
+  if (window.covered > Duration{} && (wait_ucores != 0 || latest_wait > Mcores{}))
     wait_ucores +=
         (latest_wait.count * kUcoresPerMcore - wait_ucores) * dt.count() / window.covered.count();
 }
@@ -251,16 +256,13 @@ CpuDemand HostLoad::demand(const VmId& vm) const {
 }
 
 // Averages lag behind a load that has just risen, so the last sample is a lower limit.
-void HostLoad::sum_up() {
-  Mcores vms;
-  demand_ = {};
-  for (const VmLoad& load : vms_) {
-    demand_.add(load.demand(saturated_));
-    vms = vms + load.latest;
-  }
-  const Mcores own{std::max(latest_.count - vms.count, std::int64_t{0})};
-  demand_.add({.now = own, .lack = {}, .usual = own, .rise = {}, .peak = {}});
-  demand_.now = std::max(demand_.now, latest_);
+CpuDemand HostLoad::sum_up() const {
+  CpuDemand out;
+  for (const VmLoad& load : vms_)
+    out.add(load.demand(saturated_));
+  out.add({.now = own(), .lack = {}, .usual = own(), .rise = {}, .peak = {}});
+  out.now = std::max(out.now, latest_);
+  return out;
 }
 
 Mcores HostLoad::cpu_wait(const VmId& vm) const {
@@ -285,7 +287,7 @@ void HostLoad::came(const VmId& vm, const Outlook& outlook) {
   if (!load) return;
   load->window = load->slot = {};
   load->outlook = outlook;
-  sum_up();
+  demand_.reset();
 }
 
 std::optional<Mcores> HostLoad::end_slot(const VmId& vm) {
@@ -297,9 +299,8 @@ std::optional<Mcores> HostLoad::end_slot(const VmId& vm) {
 void HostLoad::expect(const VmId& vm, const Outlook& outlook) {
   VmLoad* load = edit(vm);
   if (!load) return;
-  demand_.add(load->demand(saturated_), -1);
   load->outlook = outlook;
-  demand_.add(load->demand(saturated_));
+  demand_.reset();
 }
 
 HostLoad::VmLoad* HostLoad::edit(const VmId& vm) {

@@ -62,7 +62,7 @@ class HostLoad {
   /// Zero if the VM is not in the last sample.
   CpuDemand demand(const VmId& vm) const;
   /// The sum for all VMs in the last sample, plus the host's own use.
-  const CpuDemand& demand() const { return demand_; }
+  const CpuDemand& demand() const { return demand_ ? *demand_ : demand_.emplace(sum_up()); }
   /// CPU for which all vCPUs together have waited in the last sample.
   Mcores latest_wait() const { return latest_wait_; }
   /// CPU that the VM wanted but had to wait for, averaged over about the last window. Only for
@@ -108,7 +108,7 @@ class HostLoad {
     archive("offset", self.offset_);
     Window::fields(archive, self.window_);
     archive("slots", self.slots_)("latest", self.latest_)("vms", self.vms_);
-    archive("demand", self.demand_)("saturated", self.saturated_)("latest_wait", self.latest_wait_);
+    archive("saturated", self.saturated_)("latest_wait", self.latest_wait_);
     archive("memory_kib", self.memory_)("programs_kib", self.programs_)("pressure", self.pressure_);
     archive("balloons_kib", self.balloons_)("need_rose", self.need_rose_);
   }
@@ -166,9 +166,9 @@ class HostLoad {
     }
   };
 
-  void sum_up();
+  CpuDemand sum_up() const;
   Kib memory_without_vms() const;
-  void drop_oldest();
+  std::vector<Mcores> drop_oldest();
   void take_vms(const ports::HostSample& sample);
   void line_up(const std::vector<ports::VmSample>& vms);
   const VmLoad* find(const VmId& vm) const;
@@ -181,7 +181,7 @@ class HostLoad {
   std::vector<Slot> slots_;                  ///< oldest first; ten or so
   Window window_;
   Mcores latest_, latest_wait_;
-  CpuDemand demand_;
+  mutable std::optional<CpuDemand> demand_;  ///< derived; after most samples, nobody asks for it
   bool saturated_ = false;  ///< in the last sample, the host used nearly all its CPU
   Kib memory_, balloons_;
   ports::MemoryPressure pressure_{};

@@ -122,6 +122,7 @@ class PowerMachine {
   /// None: only after an event.
   std::optional<reactor::Instant> due(const PowerProfile& profile,
                                       const PowerSettings& settings) const;
+  bool is_connected() const { return connected_; }
   /// True if the host has sent a fresh sample since this controller started.
   bool heard_once() const { return sampled_.has_value(); }
   const std::optional<Reason>& inhibited() const { return inhibited_; }

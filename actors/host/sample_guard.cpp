@@ -64,7 +64,7 @@ SampleGuard::Verdict SampleGuard::judge(Instant now, const ports::HostSample& sa
   const bool anew = clock && !figures && goes_on_elsewhere(mark);
   wrong_ = clock && !anew ? clock : figures;
   if (clock && !anew) return Verdict::wrong;
-  boot_ = sample.boot;
+  if (first || earlier) boot_ = sample.boot;
   last_ = mark;
   read_at_ = now;
   steady_ = 0;

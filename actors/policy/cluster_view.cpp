@@ -167,8 +167,15 @@ const Series& ClusterView::series(const VmView& vm) {
 const Series& ClusterView::series(const HostView& host) {
   const auto [entry, is_new] = host_series_.try_emplace(&host);
   if (!is_new) return entry->second;
-  for (const VmView* vm : vms_on(host))
-    if (vm->history) vm->history->add_to(entry->second, pool_.history.slot);
+  const auto add = [&](const VmId& id) {
+    if (const LoadHistory* history = pool_.history.find(id))
+      history->add_to(entry->second, pool_.history.slot);
+  };
+  for (const VmId& id : host.host->use.sorted)
+    if (const auto view = vms_.find(id); view == vms_.end() || view->second.host == &host) add(id);
+  if (const auto coming = planned_.coming.find(host.host->name()); coming != planned_.coming.end())
+    for (const VmId& id : coming->second)
+      if (!host.host->use.residents.contains(id)) add(id);
   return entry->second;
 }
 

@@ -41,6 +41,10 @@ std::int64_t expected_excess(std::int64_t mean, std::int64_t variance, std::int6
 // Peaks that repeat count with their average, but without the largest. A single peak counts less if
 // it was shorter than the horizon.
 Peaks peaks_of(const Series& series, Mcores limit) {
+  std::int32_t top = 0;
+  for (const std::int32_t load : series)  // most series have no peak, and this loop is vectorized
+    top = std::max(top, load);
+  if (top <= limit.count) return {};
   std::int64_t sum = 0, peak = 0, largest = 0, pause = 0, longest = 0, slots = 0;
   std::int64_t recorded = series.front() > 0 ? tuning::kBootSlots : 0, highest = 0;
   for (const std::int64_t load : series) {

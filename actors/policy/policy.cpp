@@ -50,10 +50,12 @@ std::vector<VmId> queued_to_leave(const ClusterView& cluster) {
   for (const Host* host : cluster.scope().hosts)
     for (const VmId& id : host->use.leaving) {
       const VmActor& vm = pool.vms.at(id).actor;
-      const auto to = pool.hosts.find(vm.target());
-      const bool ready = to != pool.hosts.end() && to->second.actor.state() == HostState::awake;
+      const auto is_ready = [&] {
+        const auto to = pool.hosts.find(vm.target());
+        return to != pool.hosts.end() && to->second.actor.state() == HostState::awake;
+      };
       if (vm.state() == VmState::pending ||
-          (vm.state() == VmState::waiting && (!ready || vm.slot() == Slot::awaited)))
+          (vm.state() == VmState::waiting && (vm.slot() == Slot::awaited || !is_ready())))
         out.push_back(id);
     }
   return out;

@@ -277,7 +277,10 @@ bool has_label(const Vm& vm, std::string_view label);
 bool fills_memory(const Vm& vm);
 
 inline std::uint64_t hash_of(const HostId& host) {
-  return std::hash<std::string>{}(host.text);
+  std::uint64_t out = 0;
+  for (const char letter : host.text)
+    out = out * 31 + static_cast<unsigned char>(letter);
+  return out;
 }
 inline std::uint64_t hash_of(const VmId& vm) {
   return vm.low();

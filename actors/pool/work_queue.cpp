@@ -42,13 +42,15 @@ void WorkQueue::arm(Host& host) {
 }
 
 std::vector<Host*> WorkQueue::hosts() {
-  if (!std::ranges::is_sorted(hosts_, {}, &Host::name)) std::ranges::sort(hosts_, {}, &Host::name);
+  if (std::exchange(sorted_, hosts_.size()) != hosts_.size())
+    std::ranges::sort(hosts_, {}, &Host::name);
   return hosts_;
 }
 
 std::vector<Host*> WorkQueue::take_hosts() {
   std::vector<Host*> taken = hosts();
   hosts_.clear();
+  sorted_ = 0;
   planning_ = false;
   for (Host* host : taken) {
     host->queue.queued = false;

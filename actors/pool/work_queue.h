@@ -30,6 +30,7 @@ class WorkQueue {
   void arm(Host& host);
 
   std::vector<Host*> hosts_, again_;
+  std::size_t sorted_ = 0;  ///< the size of `hosts_` when it was last sorted
   bool planning_ = false;
   std::vector<Timer> timers_;  ///< a heap, earliest first
 };

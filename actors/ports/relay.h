@@ -26,7 +26,7 @@ class Relay final : public HypervisorListener, public StoreListener {
   void stats(MigrationStats stats) override {
     if (hypervisor_) hypervisor_->stats(std::move(stats));
   }
-  void stats(StatsBatch batch) override {
+  void stats(StatsBatch&& batch) override {
     if (store_) store_->stats(std::move(batch));
   }
   void reply(Reply reply) override {

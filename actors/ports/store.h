@@ -95,7 +95,7 @@ struct Leadership {
 class StoreListener {
  public:
   virtual ~StoreListener() = default;
-  virtual void stats(StatsBatch batch) = 0;
+  virtual void stats(StatsBatch&& batch) = 0;
   virtual void reply(Reply reply) = 0;
   /// The data that the host had written was deleted. `why` is for people.
   virtual void deleted(HostId host, std::string why) = 0;

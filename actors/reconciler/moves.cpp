@@ -175,9 +175,14 @@ bool Moves::is_blocked(const Move& move) const {
 // through a pause is dropped. Room appears only on a host that has changed.
 void Moves::follow_deferred() {
   constexpr Duration kPause{2'000};
+  const auto has_news = [this](const DeferredMove& deferred) {
+    const Host* to = pool_.find(deferred.move.to);
+    return !to || to->queue.queued || context_.now >= deferred.until;
+  };
+  if (std::ranges::none_of(pool_.deferred, has_news)) return;
   for (DeferredMove& deferred : std::exchange(pool_.deferred, {})) {
     const Host* to = pool_.find(deferred.move.to);
-    if (to && !to->queue.queued && context_.now < deferred.until) {
+    if (!has_news(deferred)) {
       pool_.deferred.push_back(std::move(deferred));
       continue;
     }
@@ -254,13 +259,17 @@ void Moves::choose_reserve() {
 }
 
 // The oldest ticket comes first. A stronger motive gives only a head start, so that no VM starves.
+// A long line moves only when a migration has ended, or has become overdue.
 void Moves::start_ready(bool tick) {
   if (pool_.waiting().empty()) return;
-  constexpr Duration kHeadStart{30'000};
+  constexpr Duration kHeadStart{30'000}, kLineEvery{5'000};
+  const bool line_moves =
+      tick && (pool_.slots(Slot::held) != slots_held_ || context_.now >= look_at_line_at_);
   std::set<std::pair<reactor::Instant, VmId>> line;
   const auto add = [&](const std::set<VmId>& vms) {
     for (const VmId& id : vms)
-      if (const VmActor& vm = pool_.vms.at(id).actor; vm.state() == VmState::waiting)
+      if (const VmActor& vm = pool_.vms.at(id).actor;
+          vm.state() == VmState::waiting && (line_moves || !vm.stands_in_line()))
         line.emplace(vm.since() + kHeadStart * static_cast<int>(vm.motive()), id);
   };
   if (tick) add(pool_.waiting());
@@ -279,6 +288,9 @@ void Moves::start_ready(bool tick) {
              take_slot(id, vm, tick || pool_.slots(Slot::awaited) == 0))
       start_or_refuse(id);
   }
+  if (!line_moves) return;
+  slots_held_ = pool_.slots(Slot::held);
+  look_at_line_at_ = context_.now + kLineEvery;
 }
 
 // No balloon changes during a migration. So a guest first gives up what it would lose on its target

@@ -43,6 +43,7 @@ class Moves {
     archive("planned", self.planned_)("reserve", self.reserve_)("reserved", self.reserved_);
     archive("reserve_at", self.reserve_at_)("check_rules_at", self.check_rules_at_);
     archive("unused_rules", self.unused_rules_)("bad_proposal", self.bad_proposal_);
+    archive("slots_held", self.slots_held_)("look_at_line_at", self.look_at_line_at_);
   }
 
  private:
@@ -77,7 +78,8 @@ class Moves {
   std::int64_t planned_ = 0, reserved_ = 0;  ///< Stage::room_changes at the last plan and reserve
   reactor::Instant reserve_at_{};            ///< when the reserve is chosen again at the latest
   std::set<HostId> told_;                    ///< hosts that already had a note in this plan
-  reactor::Instant check_rules_at_{};
+  reactor::Instant check_rules_at_{}, look_at_line_at_{};
+  std::int64_t slots_held_ = 0;  ///< after the last look at the VMs that stand in line
   // What the tail has reported, so that it is not repeated.
   std::vector<Reason> unused_rules_;
   std::string bad_proposal_;

@@ -144,6 +144,11 @@ class VmActor {
   bool is_drained() const;
   /// Since when the VM waits for its slot, without the time in which migrations before it went on.
   reactor::Instant queued_at() const { return std::max(since_, queued_at_); }
+  /// True if only other migrations keep the VM waiting, and it has no hurry.
+  bool stands_in_line() const {
+    return slot_ == Slot::awaited && motive_ != Motive::overload && burst_.empty() &&
+           (awaits_ == ReasonCode::awaits_link || awaits_ == ReasonCode::no_slot);
+  }
   /// Why the policy may not move the VM now; none: it may. `nemuri migrate` does not check this.
   std::optional<Reason> fixed(reactor::Instant now) const;
   /// When its holds, its cool-down and its time to shut down are all over.

@@ -113,6 +113,7 @@ std::vector<VmSample> SimAgent::vm_samples(const Host& host, std::int64_t dt_ms)
   if (counters_.size() != host.domains.size() || !std::ranges::all_of(counters_, is_same))
     list_domains(host);
   manage_memory(host);
+  const Instant now = shared_.loop.now();
   std::vector<VmSample> out;
   out.reserve(counters_.size());
   for (Counter& counter : counters_) {
@@ -121,7 +122,7 @@ std::vector<VmSample> SimAgent::vm_samples(const Host& host, std::int64_t dt_ms)
     const std::int64_t waited = domain.wait_ns - std::exchange(counter.wait_ns, domain.wait_ns);
     if (ran < 0) continue;
     const Mcores cpu = mcores(ran, dt_ms);
-    measure_writes(counter, domain, cpu);
+    if (!counter.meter.rests(now, cpu)) measure_writes(counter, domain, cpu);
     out.push_back({counter.id,
                    {.cpu = cpu,
                     .memory = counter.memory,

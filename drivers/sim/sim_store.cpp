@@ -32,7 +32,10 @@ constexpr Duration kReadAgain{10'000};  // as drivers/redis does
 using IdNumbers = std::pair<std::int64_t, std::int64_t>;
 
 StreamId to_id(const IdNumbers& id) {
-  return {std::to_string(id.first) + "-" + std::to_string(id.second)};
+  std::array<char, 48> text{};
+  char* const dash = std::to_chars(text.data(), text.data() + 20, id.first).ptr;
+  *dash = '-';
+  return {{text.data(), std::to_chars(dash + 1, text.data() + text.size(), id.second).ptr}};
 }
 
 // Redis never gives a smaller id. If its clock goes back, it counts on from the last id.
@@ -162,6 +165,12 @@ void SimStore::read_info(const HostId& host, Done<HostInfo> done) {
   });
 }
 
+// The real reader pauses for 50 ms, which matters to no result. In a large pool it pauses longer.
+Duration SimStore::until_next_read() const {
+  const Duration pause = std::min(Duration{std::ssize(infos_) / 5}, Duration{200});
+  return pause < Duration{50} ? kPasses : pause - loop_.now().time_since_epoch() % pause;
+}
+
 void SimStore::add(HostSample sample) {
   if (gone() || !waiting_.empty()) {  // keeps the order of the samples
     if (waiting_.size() >= kMaxAppends) waiting_.pop_front();
@@ -169,26 +178,26 @@ void SimStore::add(HostSample sample) {
   }
   stats_.push_back({advance(last_id_, wall_clock()), std::move(sample)});
   if (std::exchange(delivering_, true)) return;
-  loop_.after(kPasses, [this] { deliver(); });
+  loop_.after(until_next_read(), [this] { deliver(); });
 }
 
 void SimStore::deliver() {
   delivering_ = false;
   if (!leads() || delivered_ == stats_.size()) return;
-  std::map<HostId, actors::ports::StatsBatch> batches;
+  std::vector<Stored*> unread;
+  for (; delivered_ < stats_.size(); ++delivered_)
+    unread.push_back(&stats_[delivered_]);
+  std::ranges::sort(unread, {}, [](Stored* one) { return std::tie(one->sample.host, one->id); });
   const bool kept = stats_kept_ > Duration{0};
-  for (; delivered_ < stats_.size(); ++delivered_) {
-    auto& [id, sample] = stats_[delivered_];
-    actors::ports::StatsBatch& batch = batches[sample.host];
-    batch.last = to_id(id);
-    if (batch.samples.empty()) batch.first = batch.last;
-    batch.samples.push_back(kept ? sample : std::move(sample));
-  }
-  trim();
-  for (auto& [host, batch] : batches) {
-    batch.host = host;
+  for (auto next = unread.begin(); next != unread.end();) {
+    actors::ports::StatsBatch batch{(*next)->sample.host, to_id((*next)->id), {}, 0, {}};
+    for (; next != unread.end() && (*next)->sample.host == batch.host; ++next)
+      kept ? batch.samples.push_back((*next)->sample)
+           : batch.samples.push_back(std::move((*next)->sample));
+    batch.last = batch.samples.size() == 1 ? batch.first : to_id(next[-1]->id);
     listener_->stats(std::move(batch));
   }
+  trim();
 }
 
 void SimStore::trim() {

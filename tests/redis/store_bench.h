@@ -44,7 +44,7 @@ struct Reconciler final : StoreListener {
   bool sees = false;
   int out_of_turn = 0;  // entries while not leading
 
-  void stats(StatsBatch batch) override {
+  void stats(StatsBatch&& batch) override {
     if (!sees) ++out_of_turn;
     batches.push_back(std::move(batch));
   }

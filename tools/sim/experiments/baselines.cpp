@@ -157,6 +157,8 @@ void run_ideal(const Scenario& scenario, Observer& observer) {
                                                               : at_floor(scenario, floor, wanted),
                          scenario, wanted);
       each_second = second.sla;
+      second.active.resize(second.hosts.size());
+      std::iota(second.active.begin(), second.active.end(), 0);
     }
     loop.run_until(now);
     second.at = now.time_since_epoch();

@@ -35,6 +35,8 @@ struct HostSecond {
 struct Second {
   reactor::Duration at{};  ///< the end of the second
   std::vector<HostSecond> hosts;
+  /// Indexes of `hosts`, sorted. The other hosts sleep, exactly as in the second before.
+  std::vector<std::size_t> active;
   std::vector<std::int64_t> switches;  ///< milliwatts of each
   std::int64_t hosts_on = 0;           ///< hosts that are awake, falling asleep or waking
   std::int64_t milliwatts = 0;         ///< of all hosts and switches

@@ -32,8 +32,14 @@ Recorder::Recorder(World& world, const Migrator& migrator, const std::vector<Swi
 void Recorder::look(Instant now) {
   const Duration passed = now.time_since_epoch() - second_.at;
   second_.at = now.time_since_epoch();
-  for (std::size_t host = 0; host < second_.hosts.size(); ++host)
-    look_at_host(host, passed.count());
+  second_.active.clear();
+  const Instant long_ago = now - 2 * passed;
+  std::size_t place = 0;
+  for (const Host& host : world_.hosts()) {
+    if (is_on(host.power) || host.since >= long_ago)
+      look_at_host(second_.active.emplace_back(place), passed.count());
+    ++place;
+  }
   sum_up();
   observer_.second_over(second_);
 }
@@ -42,14 +48,14 @@ void Recorder::look_at_host(std::size_t place, std::int64_t ms) {
   const Host& host = world_.hosts()[place];
   HostSecond& out = second_.hosts[place];
   Counted& counted = counted_[place];
-  if (!is_on(host.power) && host.since + 2 * Duration{ms} < Instant{second_.at}) {
-    counted.energy_uj += out.milliwatts * ms;  // this second was like the last one
-    return;
-  }
+  const Duration skipped = second_.at - Duration{ms} - std::exchange(counted.at, second_.at);
+  counted.energy_uj += out.milliwatts * skipped.count();  // it has slept meanwhile
+  hosts_mw_ -= out.milliwatts;
   world_.counted(place);
   const std::int64_t drawn = host.energy_uj - std::exchange(counted.energy_uj, host.energy_uj);
   out.power = host.power;
   out.milliwatts = ms > 0 ? drawn / ms : host.milliwatts;  // the mean, like a real meter
+  hosts_mw_ += out.milliwatts;
   out.idle_milliwatts = host.model.power.awake.front();
   out.own = mean(host.cpu_ns - std::exchange(counted.cpu_ns, host.cpu_ns), ms);
   out.moving = host.power == HostPower::awake ? host.moving : 0;
@@ -65,6 +71,14 @@ void Recorder::look_at_vms(std::size_t place, std::int64_t ms) {
   const Host& host = world_.hosts()[place];
   HostSecond& out = second_.hosts[place];
   std::vector<Counter>& counters = counted_[place].vms;
+  if (out.vms.size() == counters.size() && ms > 0 &&
+      std::ranges::equal(counters, host.domains, {}, &Counter::vm, &Domain::vm)) {
+    for (std::size_t i = 0; Counter & counter : counters) {
+      const std::int64_t before = std::exchange(counter.cpu_ns, host.domains[i].cpu_ns);
+      out.own -= out.vms[i++].got = (counter.cpu_ns - before) / ms;
+    }
+    return;
+  }
   out.vms.clear();
   before_.swap(counters);
   counters.clear();
@@ -92,11 +106,8 @@ void Recorder::look_at_vm(HostSecond& out, std::size_t vm, std::int64_t cpu_ns, 
 
 void Recorder::sum_up() {
   second_.hosts_on = std::ranges::count_if(
-      second_.hosts, [](const HostSecond& host) { return is_on(host.power); });
-  second_.milliwatts =
-      std::accumulate(second_.switches.begin(), second_.switches.end(), std::int64_t{0});
-  for (const HostSecond& host : second_.hosts)
-    second_.milliwatts += host.milliwatts;
+      second_.active, [this](std::size_t host) { return is_on(second_.hosts[host].power); });
+  second_.milliwatts = std::accumulate(second_.switches.begin(), second_.switches.end(), hosts_mw_);
   const Totals& totals = world_.totals();
   second_.sla = totals.sla;
   second_.wanted = totals.wanted;

@@ -24,6 +24,7 @@ class Recorder {
   struct Counted {
     std::int64_t cpu_ns = 0, energy_uj = 0;
     std::vector<Counter> vms;
+    sim::Duration at{};
   };
 
   void look_at_host(std::size_t place, std::int64_t ms);
@@ -37,7 +38,7 @@ class Recorder {
   Second second_;  ///< used again for each second, so that its lists keep their memory
   std::vector<Counted> counted_;
   std::vector<Counter> before_;
-  std::int64_t lost_ns_ = 0;
+  std::int64_t lost_ns_ = 0, hosts_mw_ = 0;
 };
 
 }  // namespace experiments

@@ -12,7 +12,8 @@ using actors::Cause;
 
 namespace {
 
-constexpr Duration kMaxGap{1'500};  // readings come each second
+constexpr Duration kMaxGap{600'000};
+constexpr std::int64_t kBookAllEvery = 300;  // seconds
 constexpr std::int64_t kNsPerMs = 1'000'000;
 constexpr std::int64_t kMilli = 1'000;
 
@@ -62,16 +63,26 @@ void RunTotals::second_over(const Second& second) {
   if (hosts_.empty()) open(second);
   const Instant now{second.at};
   sla_ = second.sla;
-  for (std::size_t i = 0; i < hosts_.size(); ++i) {
+  if (seconds_ % kBookAllEvery == 0)
+    for (Account& host : hosts_)
+      book_sleep(host);
+  for (const std::size_t i : second.active) {
+    book_sleep(hosts_[i]);
     book(hosts_[i], second.hosts[i], cycles_[i].power, now);
     count_cycles(cycles_[i], second.hosts[i], second.at);
   }
+  last_second_ = now;
   for (std::size_t i = 0; i < switches_.size(); ++i)
     switches_[i].book(now, second.switches[i], {.state = Cause::network});
   if (second.at == Duration{0}) return;
   ++seconds_;
   hosts_on_ += second.hosts_on;
   lost_ns_ += second.lost_ns;
+}
+
+// A host that is not active draws what it did when it was last booked.
+void RunTotals::book_sleep(Account& account) const {
+  account.extend(last_second_, Cause::sleep);
 }
 
 void RunTotals::book(Account& account, const HostSecond& host, HostPower before, Instant t) {
@@ -97,9 +108,12 @@ void RunTotals::migration_over(const MigrationRecord& migration) {
 
 RunSummary RunTotals::summary() const {
   RunSummary out;
-  for (const auto* accounts : {&hosts_, &switches_})
-    for (const Account& account : *accounts)
-      out.energy += account.energy();
+  for (Account account : hosts_) {
+    book_sleep(account);
+    out.energy += account.energy();
+  }
+  for (const Account& account : switches_)
+    out.energy += account.energy();
   out.lost_cpu_ms = lost_ns_ / kNsPerMs;
   Sla sla = sla_;
   sla += {.asked_ns = missed_ns_, .lacked_migrating_ns = missed_ns_};

@@ -25,12 +25,14 @@ class RunTotals final : public Observer {
   };
 
   void count_cycles(Cycles& cycles, const HostSecond& host, reactor::Duration at);
+  void book_sleep(actors::Account& account) const;
   void open(const Second& first);
   void book(actors::Account& account, const HostSecond& host, sim::HostPower before,
             sim::Instant t);
 
   std::vector<actors::Account> hosts_, switches_;  ///< in the order of the scenario
   std::vector<Cycles> cycles_;
+  sim::Instant last_second_{};
   std::int64_t wakes_ = 0, useless_wakes_ = 0, max_cycles_ = 0;
   std::int64_t seconds_ = 0, hosts_on_ = 0, lost_ns_ = 0, completed_ = 0;
   std::int64_t postcopies_ = 0;
