@@ -78,3 +78,14 @@ TEST_CASE("tail log: a long burst: it asks to be sealed in between") {
   }
   CHECK(lines == 328);  // 64 KiB of 200 bytes each
 }
+
+TEST_CASE("tail log: lines of an earlier controller come first, until it is full") {
+  TailLog log = ten_byte_batches(1, 25);
+  CHECK(log.add_earlier("a\nb\n", at(5)));  // a standby's own line is older
+  CHECK(log.add_earlier("c\n", at(-9)));
+  CHECK_FALSE(log.add_earlier("1234567890\n", at(-20)));
+  CHECK(log.begins() == at(-9));
+  CHECK(log.at(log.since(at(-10))).text == "c\n");
+  CHECK(log.at(log.since(at(4))).text == "a\nb\n");
+  CHECK(log.lines() - log.at(log.first()).first_line == 4);
+}

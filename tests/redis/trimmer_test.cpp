@@ -51,6 +51,19 @@ TEST_CASE("trimming: one check removes all that is too old or too much, however 
   }
 }
 
+TEST_CASE("trimming: the journal lasts as long as the samples, and the tail 30 days") {
+  StoreBench bench;
+  const std::int64_t now_s = std::stoll(bench.ask({"TIME"}).value().items[0].text);
+  for (const std::string& key : {kKeys.journal(), kKeys.tail()})
+    for (const std::int64_t hours : {31 * 24, 29 * 24, 2, 0})
+      REQUIRE(
+          bench.ask({"XADD", key, std::to_string((now_s - hours * 3'600) * 1'000), "a", "b"}).ok());
+  Trimmer trimmer{bench.loop, bench.held_lease(), kKeys, {}, {}};
+  trimmer.start();
+  CHECK(bench.until([&] { return bench.ask({"XLEN", kKeys.tail()}).value().integer == 3; }));
+  CHECK(bench.ask({"XLEN", kKeys.journal()}).value().integer == 1);
+}
+
 TEST_CASE("trimming: the journal: the oldest entries go if all together are too long") {
   StoreBench bench;
   for (int i = 0; i < 40; ++i)

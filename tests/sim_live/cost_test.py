@@ -12,7 +12,8 @@ from live_test import LIMIT, NEMURI, WithSimulation
 IDLE_POOL = """length: 1h
 conf: {{snapshot_every: 10s, power: {{wake_test: {{mode: off}}}}}}
 hosts: [{{name: "h{{n}}", count: {hosts}, cores: 4, memory: 8GiB}}]
-vms: [{{name: "vm{{n}}", count: {hosts}, on: "h{{n}}", memory: 6GiB, load: 5%}}]
+vms: [{{name: "vm{{n}}", count: {hosts}, on: "h{{n}}", memory: 6GiB, load: [{{at: 0s, cpu: 5%}}]}}]
+link: {{bandwidth_mb_s: 125}}
 """
 
 

@@ -14,13 +14,14 @@ import time
 NEMURI, SECONDS, KEEP_S = os.environ["NEMURI"], int(os.environ.get("NEMURI_SECONDS", "600")), 3600
 SCENARIO = """length: 24h
 conf: {power: {wake_test: {mode: off}}}
+link: {bandwidth_mb_s: 125}
 hosts: [{name: "host{n}", count: 10, cores: 16, memory: 44GiB}]
 vms:
   - name: "vm{n}"
     count: 200
     on: [host0, host1, host2, host3, host4, host5, host6, host7, host8, host9]
     memory: 2GiB
-    load: {active_share: 0%, idle_from: 1%, idle_to: 15%, lasts_from: 5s, lasts_to: 60s}
+    load: {active_share: 1%, active_from: 15%, active_to: 20%, idle_from: 1%, idle_to: 15%, lasts_from: 5s, lasts_to: 60s}
 """
 
 
