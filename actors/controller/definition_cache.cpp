@@ -7,6 +7,7 @@ namespace actors::repair {
 namespace {
 
 constexpr reactor::Duration kScanEvery{1'000}, kReadEvery{60'000};
+constexpr std::int64_t kVmsOfScan = 2'000;           // a larger pool is scanned less often
 constexpr std::chrono::hours kDeletedStays{7 * 24};  // a recovery may have failed half way
 
 // Each new definition is a file that the loop waits for. Thousands at once would cost it the lease.
@@ -59,7 +60,7 @@ std::optional<KeptDefinition> definition_of(const VmId& vm, const HostId& host,
 
 void DefinitionCache::tick(reactor::Instant now, reactor::Duration wall, const Pool& pool) {
   if (now >= next_scan_) {
-    next_scan_ = now + kScanEvery;
+    next_scan_ = now + kScanEvery * (1 + std::ssize(pool.inventory.all()) / kVmsOfScan);
     find_due(now, pool);
     forget_deleted(wall, pool);
   }
@@ -67,11 +68,13 @@ void DefinitionCache::tick(reactor::Instant now, reactor::Duration wall, const P
   for (std::size_t step = 0, begun = 0; step < due_.size() && begun < kReadsInTick; ++step) {
     if (next == due_.end()) next = due_.begin();
     auto& [host, vms] = *next++;
-    if (vms.empty() || !asked_.insert(host).second) continue;
+    if (vms.empty() || asked_.contains(host)) continue;
+    const VmId vm = vms.extract(vms.begin()).value();
+    if (source_of(pool, vm, pool.inventory.at(vm)) != host) continue;
+    asked_.insert(host);
     ++begun;
     last_asked_ = host;
-    read(now, pool, host, vms.extract(vms.begin()).value(),
-         [this, name = host] { asked_.erase(name); });
+    read(now, pool, host, vm, [this, name = host] { asked_.erase(name); });
   }
 }
 
