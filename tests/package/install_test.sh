@@ -369,6 +369,7 @@ check "its connection is closed" soon eval '! has_client srv3'
 check "the controller does not talk with it" soon eval "! on srv3 'ss -Htn state established sport = 16514 | grep .'"
 check "srv1 refuses its certificate" eval "on srv1 'nft delete table inet nemuri' && ! on srv3 'virsh -c qemu+tls://10.0.0.1/system list'"
 check "but not its own" on srv1 'virsh -c qemu+tls://10.0.0.1/system list'
+check "its samples have ended" soon shows '^srv3 .* unreachable '
 check "srv3 is removed" eval "on srv1 'sed -i /^hosts:/d /etc/nemuri/conf.yaml; nemuri recover --yes --host-is-off srv3' && soon on srv1 'nemuri host remove srv3'"
 check "srv3 leaves" on srv3 'virsh destroy vm2; virsh undefine vm2; nemuri-agent --leave; virsh list; test -z "$(ss -ltn | grep :16514; nft list tables | grep nemuri)"'
 check "srv2 sleeps after the recovery" eval "on srv1 'virsh -c \$(nemuri uri) destroy vm2; nemuri pool resume' && soon shows '^srv2 .* asleep '"
