@@ -27,6 +27,7 @@ from tail import Tail  # noqa: E402
 ROOM_TOOL = f"{REPO}/tools/room"
 HOSTS = ("srv1", "srv2")
 LONG = 900  # s
+AGE_OF_CONTROLLER = '$((1 + $(date +%s) - $(date +%s -d "$(systemctl show -P ExecMainStartTimestamp nemuri)")))'
 
 # The machines are emulated, and about twenty times slower than real ones. The test does not wait ten minutes for a person.
 SETTINGS = """
@@ -129,7 +130,7 @@ class Room(unittest.TestCase):
             ours, theirs = socket.socketpair()
             with theirs:
                 type(self).tail = Tail(ours)
-                type(self).tailer = subprocess.Popen([ROOM_TOOL, "in", "srv1", "nemuri tail --json --since 1h"],
+                type(self).tailer = subprocess.Popen([ROOM_TOOL, "in", "srv1", f"nemuri tail --json --since {AGE_OF_CONTROLLER}s"],
                                                      stdin=subprocess.DEVNULL, stdout=theirs)
         return self.tail.wait(LONG, self.mark if after is None else after, **wanted)
 
