@@ -87,9 +87,10 @@ void Controller::put(Input input) {
 // This input comes first, because any other one may find a host silent.
 void Controller::report_unread_samples() {
   constexpr Duration kMaxGap{1'000};
-  if (loop_.now() - std::max(ports_.store.samples_read_at(), unread_at_) <= kMaxGap) return;
+  const reactor::Instant read_at = ports_.store.samples_read_at();
+  if (loop_.now() - std::max(read_at, unread_at_) <= kMaxGap) return;
   unread_at_ = loop_.now();
-  inbox_.insert(inbox_.begin(), input::SamplesUnread{});
+  inbox_.insert(inbox_.begin(), input::SamplesUnread{loop_.now() - read_at});
 }
 
 bool Controller::end_turn() {

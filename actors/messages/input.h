@@ -445,7 +445,8 @@ struct HostJoined {
 /// silence of hosts until now proves nothing.
 struct SamplesUnread {
   static constexpr auto kKind = "samples_unread"sv;
-  static void fields(auto&, auto&) {}
+  reactor::Duration since{};  ///< how long ago it last read them
+  static void fields(auto& archive, auto& self) { archive("since_ms", self.since); }
 };
 
 struct Ticked {

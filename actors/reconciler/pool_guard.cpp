@@ -40,6 +40,11 @@ void PoolGuard::take(const input::StandbyChanged& event) {
       {.code = event.lacks.empty() ? standby_ready : standby_lacks, .detail = event.lacks});
 }
 
+void PoolGuard::take(const input::SamplesUnread& event) {
+  context_.reads_since = context_.now;
+  is_outdated_ |= event.since >= context_.pool.settings.power.unreachable_after;
+}
+
 // The tail gets only the first cause, because the texts of one outage differ.
 void PoolGuard::hold(Reason why) {
   const PoolState from = state();
@@ -88,6 +93,12 @@ void PoolGuard::count(Host& host, bool removed) {
 // An earlier controller may have started a migration that only one host shows. So wait for all
 // hosts, but not for ever. If too many are missing, the pool is held anyway.
 void PoolGuard::wait_for_hosts() {
+  // By then, an earlier turn has found each silent host unreachable.
+  constexpr reactor::Duration kMargin{200};
+  const auto has_read = context_.now - context_.reads_since;
+  if (has_read > context_.pool.settings.power.unreachable_after + kMargin &&
+      std::exchange(is_outdated_, false))
+    context_.touch_all();
   if (synced_ || !led_since_) return;
   const bool waited = context_.now - *led_since_ >= context_.pool.settings.startup_timeout;
   if (!waited && !met_all()) return;

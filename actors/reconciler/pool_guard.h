@@ -1,6 +1,7 @@
 // Decides whether nemuri may start anything new. It may not while Redis is gone, another controller
 // leads, too many hosts are unreachable, another manager does not answer, or an operator has paused
-// it. After a start, it also waits until it has seen all hosts.
+// it. After a start, it also waits until it has seen all hosts, and after a gap in the samples
+// until each host has reported again or is unreachable.
 #pragma once
 
 #include "actors/reconciler/turn_context.h"
@@ -18,7 +19,7 @@ class PoolGuard {
   bool seen_all() const { return synced_ || unmet_.empty(); }
   /// True if the host has listed its VMs at least once, or its agent said that it sleeps.
   bool has_met(const HostId& host) const { return !unmet_.contains(host); }
-  bool may_act() const { return state() == PoolState::leading && synced_; }
+  bool may_act() const { return state() == PoolState::leading && synced_ && !is_outdated_; }
   const std::optional<std::string>& why_not_leading() const { return why_not_leading_; }
   /// Why the pool is held or paused; none: it is neither.
   std::optional<Reason> why_held() const;
@@ -28,6 +29,7 @@ class PoolGuard {
   void take(const input::Leading& event);
   void take(const input::NotLeading& event);
   void take(const input::StandbyChanged& event);
+  void take(const input::SamplesUnread& event);
   /// Holds the pool for a cause that the guard does not watch itself.
   void hold(Reason why);
   void release(Reason why);
@@ -37,7 +39,7 @@ class PoolGuard {
   void count(Host& host, bool removed = false);
 
   // Call the next two in each turn.
-  /// After a start, lets nemuri act once it has met all hosts, or has waited long enough.
+  /// After a start or a gap, lets nemuri act once it has met all hosts, or has waited long enough.
   void wait_for_hosts();
   /// Stops all moves while too many hosts are unreachable, and allows them again afterwards.
   void count_unreachable();
@@ -45,7 +47,7 @@ class PoolGuard {
   static void fields(auto& archive, auto& self) {
     archive("not_leading", self.why_not_leading_)("synced", self.synced_);
     archive("led_since", self.led_since_)("held", self.held_);
-    archive("unmet", self.unmet_);
+    archive("unmet", self.unmet_)("is_outdated", self.is_outdated_);
     archive("outside_hold", self.outside_hold_);
   }
 
@@ -56,6 +58,7 @@ class PoolGuard {
   TurnContext& context_;
   std::optional<std::string> why_not_leading_{"not leading yet"};
   bool synced_ = false;
+  bool is_outdated_ = false;                   ///< an awake host's last sample may be too old
   std::optional<reactor::Instant> led_since_;  ///< when this controller first led
   std::optional<Reason> held_;
   std::optional<Reason> outside_hold_;

@@ -56,7 +56,7 @@ class Reconciler {
   void route(const input::SettingsChecked& input);
   void route(const input::HostJoined& input);
   void route(const input::AlertDone& input);
-  void route(const input::SamplesUnread&) { context_.reads_since = context_.now; }
+  void route(const input::SamplesUnread& input) { guard_.take(input); }
   void route(const input::Ticked&) { ticked_ = true; }
   void reconcile(bool changed);
   void reconcile(Host& host);

@@ -31,10 +31,8 @@ std::string replaced(std::string text, const std::string& what, const std::strin
 }
 
 /// The tail; what broke a rule too.
-std::string tail_of(const std::string& mode, const std::string& fault,
-                    const std::string& length = "120s") {
-  const std::string world = replaced(replaced(kWorld, "MODE", mode), "FAULT", fault);
-  const auto read = read_scenario(replaced(world, "120s", length));
+std::string tail_in(const std::string& world) {
+  const auto read = read_scenario(world);
   if (const auto* wrong = std::get_if<drivers::config::Faults>(&read))
     return drivers::config::to_text(wrong->front(), "world");
   const auto& scenario = std::get<Scenario>(read);
@@ -45,6 +43,12 @@ std::string tail_of(const std::string& mode, const std::string& fault,
   for (const std::string& broken : run.checker().broken())
     out += "BROKEN " + broken + "\n";
   return out;
+}
+
+std::string tail_of(const std::string& mode, const std::string& fault,
+                    const std::string& length = "120s") {
+  return tail_in(
+      replaced(replaced(replaced(kWorld, "MODE", mode), "FAULT", fault), "120s", length));
 }
 
 /// "copying -> failed" and the like: how its first migration ended.
@@ -81,6 +85,18 @@ TEST_CASE("breaks: C1, and it may be started anew: what is left goes, and it run
   CHECK(tail.find("-> restarting") != std::string::npos);
   CHECK(tail.find("restarting -> failed") != std::string::npos);
   CHECK(tail.find("BROKEN") == std::string::npos);
+}
+
+TEST_CASE("breaks: after an outage of Redis, nothing is done by the samples from before it") {
+  const std::string world =
+      replaced(replaced(kWorld, "MODE", "postcopy"), "4GiB, may_sleep: false", "4GiB");
+  const std::string outage = "{kind: redis_gone, at: 15s, until: 60s}";
+  CHECK(tail_in(replaced(world, "FAULT", outage)).find("awake -> suspending") != std::string::npos);
+  const std::string tail =
+      tail_in(replaced(world, "FAULT", outage + "\n  - {kind: samples_lost, host: srv, at: 16s}"));
+  INFO(tail);
+  CHECK(tail.find("awake -> unreachable") != std::string::npos);
+  CHECK(tail.find("-> suspending") == std::string::npos);
 }
 
 TEST_CASE("breaks: its owner destroys the remains while Redis is gone: not started anew") {
