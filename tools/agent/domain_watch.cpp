@@ -111,9 +111,9 @@ void DomainWatch::read(bool is_urgent, const std::function<void()>& done) {
   }
   if (due.empty()) return done();
   libvirt_.guests(std::move(due), kAnswerLimit, [this, done](const auto& answers) {
-    if (!answers.ok()) return;
-    for (const GuestFigures& figures : answers.value())
-      take(figures);
+    if (answers.ok())
+      for (const GuestFigures& figures : answers.value())
+        take(figures);
     done();
   });
 }
