@@ -92,15 +92,17 @@ bool InventoryWatch::due(reactor::Instant now, const DomainList& domains) {
   std::vector<Mark> seen;
   for (const DomainCounters& domain : domains)
     seen.emplace_back(domain.vm, domain.name, domain.vcpus, domain.guest.size);
-  const bool is_due = seen != put_ || now >= put_at_ + every_ * (has_changed_ ? 1 : stretch());
-  if (is_due && !asked_) asked_ = std::move(seen);
-  return is_due;
+  const bool is_due =
+      asked_ || seen != put_ || now >= put_at_ + every_ * (has_changed_ ? 1 : stretch());
+  if (!is_due || asked_) return is_due;
+  asked_ = std::move(seen);
+  has_changed_ = false;
+  return true;
 }
 
 bool InventoryWatch::put(std::vector<actors::ports::InventoryVm> inventory) {
   if (asked_) put_ = *std::exchange(asked_, std::nullopt);
   put_at_ = now_;
-  has_changed_ = false;
   const bool changed = !known_ || inventory != inventory_;
   known_ = true;
   inventory_ = std::move(inventory);
