@@ -35,6 +35,8 @@ struct StoreSettings {
   /// Called if another controller holds the lease, or has led since this one did.
   std::function<void()> replaced = [] {};
   std::int64_t tail_bytes = SocketSettings{}.history_bytes;
+  /// Its lines are saved together with the next entry of the journal.
+  std::shared_ptr<TailStream> tail = std::make_shared<TailStream>(keys);
   /// Gets the lines of earlier controllers, when this one first leads.
   TailStream::Reader earlier_lines{};
 };
@@ -56,9 +58,6 @@ class RedisStore final : public actors::ports::Store, public actors::ports::Agen
                  actors::ports::Done<actors::ports::HostInfo> done) override;
   void give(const actors::HostId& host, const actors::ports::AgentCommand& command,
             actors::ports::Done<actors::CommandId> done) override;
-
-  /// Saves a line of the tail, together with the next entry of the journal.
-  void keep_line(std::string_view line) { tail_.add(line); }
 
   using RecordsLoaded = std::function<void(const actors::ports::Rows&)>;
   /// `done` gets the saved records of the hosts that are added. If there are such hosts, it waits
@@ -87,7 +86,7 @@ class RedisStore final : public actors::ports::Store, public actors::ports::Agen
   Lease lease_;
   StreamReader reader_;
   Trimmer trimmer_;
-  TailStream tail_{settings_.keys};
+  TailStream& tail_ = *settings_.tail;
   os::ForkedWork background_{loop_};
   reactor::Timer looks_;
   RecordsLoaded records_wanted_;

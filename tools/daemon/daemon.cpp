@@ -98,6 +98,7 @@ void Daemon::report(const std::vector<drivers::redis::Damage>& damage) {
 }
 
 void Daemon::publish(const std::string& line) {
+  saved_tail_->add(line);
   tail_.publish(line);
   commands_.publish(line);
 }

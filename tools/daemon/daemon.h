@@ -9,6 +9,7 @@
 #include "drivers/local/line_server.h"
 #include "drivers/redis/proxy/proxy.h"
 #include "drivers/redis/server.h"
+#include "drivers/redis/tail_stream.h"
 #include "tools/daemon/peers.h"
 #include "tools/daemon/run.h"
 
@@ -52,8 +53,9 @@ class Daemon {
   void set_role(DaemonRole* role) { role_ = role; }
   /// Opens both sockets, unless they are open. Errors: refused.
   reactor::Result<reactor::Unit> open();
-  /// Sends a line to the readers of the tail.
+  /// Sends a line to the readers of the tail, and to saved_tail().
   void publish(const std::string& line);
+  std::shared_ptr<drivers::redis::TailStream> saved_tail() const { return saved_tail_; }
   /// See TailStream::Reader.
   bool add_earlier_lines(const std::string& lines, reactor::Duration written);
   /// Says something about the pool that no reconciler has decided, in the tail and the log.
@@ -74,6 +76,8 @@ class Daemon {
   drivers::local::ExecAlert alert_{loop_, config_.drivers.alert};
   DaemonRole* role_ = nullptr;
   drivers::local::LineServer tail_, commands_;
+  const std::shared_ptr<drivers::redis::TailStream> saved_tail_ =
+      std::make_shared<drivers::redis::TailStream>(drivers::redis::Keys{config_.settings.pool});
   bool open_ = false;
   std::size_t wakes_ = 0;  ///< of all hosts, in this outage
 };

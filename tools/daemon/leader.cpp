@@ -46,6 +46,7 @@ drivers::redis::StoreSettings store_settings(Daemon& daemon, std::function<void(
           .window = config.settings.window,
           .replaced = std::move(replaced),
           .tail_bytes = config.drivers.tail.history_bytes,
+          .tail = daemon.saved_tail(),
           .earlier_lines = std::bind_front(&Daemon::add_earlier_lines, &daemon)};
 }
 
@@ -114,7 +115,6 @@ actors::ControllerSetup Leader::setup() {
 
 void Leader::publish(const api::TailLine& change) {
   const std::string line = api::answer_line(change);
-  stream_.keep_line(line);
   daemon_.publish(line);
   page_.publish(line);
 }
