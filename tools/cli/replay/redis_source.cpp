@@ -7,6 +7,7 @@
 #include "drivers/redis/keys.h"
 #include "drivers/redis/server.h"
 #include "drivers/redis/wire.h"
+#include "tools/base/wall_clock.h"
 #include "tools/cli/replay/journal_source.h"
 #include "tools/cli/replay/redis_copy.h"
 #include "tools/cli/socket_client.h"
@@ -33,14 +34,15 @@ class RedisSource final : public JournalSource {
 
   // A snapshot may have been written after some later turns. So this goes back to its own turn.
   Result<Unit> seek(reactor::Duration since) {
+    tail_begin_ = std::to_string(std::max(wall_clock() - since, {}).count());
     const auto last = page("XREVRANGE", keys_.journal(), "+", 1);
     if (!last.ok()) return last.error();
     if (last.value().empty()) return Unit{};
     const auto end =
         static_cast<std::int64_t>(drivers::redis::as_numbers(last.value()[0].id).first);
-    begin_ = std::to_string(std::max<std::int64_t>(end - since.count(), 0));
+    const std::string begin = std::to_string(std::max<std::int64_t>(end - since.count(), 0));
     std::optional<std::int64_t> state_turn;
-    for (std::string from = begin_;;) {
+    for (std::string from = begin;;) {
       auto entries = page("XREVRANGE", keys_.journal(), from);
       if (!entries.ok()) return entries.error();
       if (entries.value().empty()) return Unit{};
@@ -64,7 +66,7 @@ class RedisSource final : public JournalSource {
   }
 
   Result<bool> read_tail(const Line& line) override {
-    for (std::string from = begin_;;) {
+    for (std::string from = tail_begin_;;) {
       const auto entries = page("XRANGE", keys_.tail(), from);
       if (!entries.ok()) return entries.error();
       if (entries.value().empty()) return true;
@@ -121,8 +123,8 @@ class RedisSource final : public JournalSource {
   std::unique_ptr<RedisCopy> copy_;  ///< null: we read the pool's Redis itself
   drivers::redis::Keys keys_;
   drivers::redis::BlockingClient redis_;
-  std::string begin_ = "-";  ///< the first id that was asked for
-  std::string from_ = "-";   ///< of the journal's next page; empty: there is none
+  std::string tail_begin_ = "-";  ///< the first id that was asked for
+  std::string from_ = "-";        ///< of the journal's next page; empty: there is none
   std::deque<Entry> page_;
 };
 
