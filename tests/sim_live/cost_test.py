@@ -32,7 +32,7 @@ class Cost(WithSimulation):
         time.sleep(2)
         [file] = glob.glob(f"{self.state}/redis/appendonlydir/*.incr.aof")
         before = os.path.getsize(file)
-        time.sleep(25)  # with snapshots, and with the info that agents repeat
+        time.sleep(35)  # with snapshots, and with the info that agents repeat
         self.assertEqual(pathlib.Path(file).read_bytes()[before:], b"")
 
     def test_a_pause_of_the_controller_blames_no_host_and_a_fork_makes_the_snapshots_of_a_large_pool(self):
