@@ -31,7 +31,7 @@ class DomainWatch {
   bool has_listed() const { return has_listed_; }
 
   /// Call this each second. Reads the processes at once, and asks the guests that are due. Then it
-  /// calls `done`, perhaps from inside the call, but not if libvirt fails. `is_urgent`: see
+  /// calls `done`, perhaps from inside the call, and also if libvirt fails. `is_urgent`: see
   /// GuestPoll::step().
   void read(bool is_urgent, const std::function<void()>& done);
   /// See GuestPoll::touch().
