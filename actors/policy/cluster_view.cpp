@@ -167,9 +167,9 @@ const Series& ClusterView::series(const VmView& vm) {
 const Series& ClusterView::series(const HostView& host) {
   const auto [entry, is_new] = host_series_.try_emplace(&host);
   if (!is_new) return entry->second;
-  const auto add = [&](const VmId& id) {
+  const auto add = [this, &sum = entry->second](const VmId& id) {
     if (const LoadHistory* history = pool_.history.find(id))
-      history->add_to(entry->second, pool_.history.slot);
+      history->add_to(sum, pool_.history.slot);
   };
   for (const VmId& id : host.host->use.sorted)
     if (const auto view = vms_.find(id); view == vms_.end() || view->second.host == &host) add(id);

@@ -18,6 +18,7 @@ void TailStream::add(std::string_view line) {
 
 std::vector<Words> TailStream::take() {
   std::vector<Words> out;
+  out.reserve(unsent_.size());
   for (std::string& lines : unsent_)
     out.push_back({"XADD", key_, "*", "lines", std::move(lines)});
   unsent_.clear();

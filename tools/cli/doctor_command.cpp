@@ -80,8 +80,8 @@ std::string hosts_where(const PoolSeen& pool, const auto& applies) {
 }
 
 void add_advice_on_security(const Loaded& config, PoolSeen& pool) {
-  const std::string plain =
-      hosts_where(pool, [](const auto& info) { return info.facts->migration_tls != true; });
+  const std::string plain = hosts_where(
+      pool, [](const auto& info) { return !info.facts->migration_tls.value_or(false); });
   if (!plain.empty() && config.settings.migration.tls && !config.settings.manager)
     pool.advice.push_back(
         "The memory of migrating VMs is not encrypted to and from:" + plain +
