@@ -394,7 +394,7 @@ class Controller(WithController):
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as tail:
             lines = "".join(itertools.takewhile(lambda line: "epoch 2" not in line, tail.stdout))
             tail.kill()
-        self.assertRegex(lines, r"(?s)only the lines of the last [\d.]+s\n.*epoch 1.*window: 10s -> 20s")
+        self.assertRegex(lines, r"(?s)first line is [\d.]+s old\n.*epoch 1.*window: 10s -> 20s")
         older = ("replay", "--config", self.config, "--tail")
         self.assertIn("window: 10s -> 20s", nemuri(*older).stdout)
         nothing = nemuri(*older, "--vm", "nobody")

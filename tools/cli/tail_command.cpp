@@ -17,8 +17,7 @@ namespace {
 void warn_of_short_history(const TailOptions& options) {
   const auto history = ask(options.socket, api::GetTailHistory{});
   if (history.ok() && history.value().reaches.count() < options.since_ms)
-    fail("tail", "the controller has only the lines of the last " +
-                     actors::age_text(history.value().reaches));
+    fail("tail", "the pool's first line is " + actors::age_text(history.value().reaches) + " old");
 }
 
 /// Says that this name is not known. Empty: it is.
@@ -96,7 +95,8 @@ int tail(const TailOptions& options) {
   if (const int code = check_names(options); code != 0) return code;
   if (options.since_ms > 0) warn_of_short_history(options);
   auto client = SocketClient::connect(options.socket);
-  if (!client.ok()) return fail("tail", client.error().detail);
+  const char* advice = options.since_ms > 0 ? "; `nemuri replay --tail` needs no controller" : "";
+  if (!client.ok()) return fail("tail", client.error().detail + advice);
   SocketClient socket = std::move(client).value();
   const auto sent =
       socket.send_line(api::request_line(api::Tail{reactor::Duration{options.since_ms}}));

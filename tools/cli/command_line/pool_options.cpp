@@ -53,11 +53,14 @@ void on_pool(CLI::App& command, int& exit_code, Needs needs,
 CLI::Option* as_time(CLI::Option* option) {
   const std::map<std::string, std::int64_t> units{
       {"ms", 1}, {"s", 1'000}, {"m", 60'000}, {"h", 3'600'000}, {"d", 86'400'000}};
-  const CLI::Validator not_negative{
-      [](const std::string& text) { return text.starts_with('-') ? "must not be negative" : ""; },
+  const CLI::Validator has_form{
+      [units](const std::string& text) {
+        const std::size_t unit = text.find_first_not_of("0123456789");
+        const bool is_good = unit > 0 && unit != text.npos && units.contains(text.substr(unit));
+        return is_good ? "" : "'" + text + "' is no time; write one such as 90s, 10m, 12h or 3d";
+      },
       ""};
-  return option->option_text("TIME")->transform(
-      CLI::AsNumberWithUnit(units, CLI::AsNumberWithUnit::UNIT_REQUIRED) & not_negative);
+  return option->option_text("TIME")->transform(CLI::AsNumberWithUnit(units))->transform(has_form);
 }
 
 }  // namespace tools::cli

@@ -35,9 +35,12 @@ Result<std::optional<StoredEntry>> JournalSource::next() {
 }
 
 Result<reactor::Unit> save(JournalSource& source, const std::string& path) {
+  auto next = source.next();
+  if (!next.ok()) return next.error();
+  if (!next.value())
+    return reactor::Error{reactor::Errc::refused, std::string{"nothing to save: "} + kWhyEmpty};
   std::ofstream out{path};
-  while (out) {
-    auto next = source.next();
+  for (; out; next = source.next()) {
     if (!next.ok()) return next.error();
     if (!next.value()) break;
     StoredEntry entry = *std::move(next).value();

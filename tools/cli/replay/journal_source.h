@@ -56,8 +56,12 @@ reactor::Result<std::unique_ptr<JournalSource>> open_redis(const drivers::config
 /// Opens a file that save() wrote. Errors: unreachable.
 reactor::Result<std::unique_ptr<JournalSource>> open_file(const std::string& path);
 
+inline constexpr const char* kWhyEmpty =
+    "a crash of Redis or a power cut empties the journal; `nemuri replay --tail` still has the "
+    "decisions";
+
 /// Writes the journal in the format of tools/sim/journal_lines.h. Errors: those of the source;
-/// refused (the file cannot be written).
+/// refused (the journal is empty, or the file cannot be written).
 reactor::Result<reactor::Unit> save(JournalSource& source, const std::string& path);
 
 }  // namespace tools::cli

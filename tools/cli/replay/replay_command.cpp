@@ -185,9 +185,8 @@ int run(ChosenEntries runs, const ReplayOptions& options) {
   }
   say_left_out(runs, options.lines.json);
   if (replay.turns() == 0)
-    return fail("replay",
-                "nothing to replay: the journal has no turn after a full state of the pool. The "
-                "controller adds one at each `snapshot_every`");
+    return fail("replay", std::string{"nothing to replay until the controller's next snapshot; "} +
+                              kWhyEmpty);
   say_identical(replay, runs, options.lines.json);
   return options.what_if ? simulate(loads, replay.reconciler(), migrations, options) : 0;
 }
