@@ -21,21 +21,23 @@ class Replay(WithController):
     def test_replay_works_after_a_stop_and_after_a_crash_and_names_the_runs_that_it_leaves_out(self):
         self.assertIn("no controller has run", self.replay().stderr)
         self.end(self.start())
-        self.assertRegex(self.replay().stdout, r"^\d+ turns .* identical\n$")
+        first_run = self.replay().stdout
+        self.assertRegex(first_run, r"^\d+ turns .* identical\n$")
         process = self.start()
-        self.until(lambda: "leaves out 1 earlier run " in self.replay().stdout)
+        self.until(lambda: "leaves out 1 earlier run " in self.replay().stdout and "epoch 2" in self.replay("--tail").stdout)
         with open(f"{self.state}/redis/redis.pid", encoding="utf-8") as text:
             redis = int(text.read())
         process.kill()
         process.wait()
         try:
             with_redis = json.loads(self.replay("--json").stdout)
+            self.assertNotIn("leaves out", self.replay("--all").stdout)
         finally:
             os.kill(redis, signal.SIGKILL)
         self.assertEqual((with_redis["identical"], with_redis["runs_left_out"]), (True, 1))
         self.until(lambda: self.replay().returncode == 0)  # Redis may still be dying
-        self.assertEqual(json.loads(self.replay("--json").stdout), with_redis)
-        self.assertNotIn("leaves out", self.replay("--all").stdout)
+        self.assertEqual(self.replay().stdout, first_run)  # the disk has only this journal, but all decisions
+        self.assertRegex(self.replay("--tail").stdout, "(?s)epoch 1.*epoch 2")
 
     def test_a_controller_starts_during_a_replay_and_a_killed_replay_leaves_nothing(self):
         self.end(self.start())
