@@ -26,6 +26,19 @@ Accepted until_line(Input input, const VmId& vm, const HostId& host,
   return {{std::move(input)}, {.vm = vm, .host = host}, {vm.text()}, watch};
 }
 
+/// Also waits a moment until no other host may have a copy, so that the next command is accepted.
+Watch then_settles(Watch first, const VmId& vm) {
+  constexpr reactor::Duration kLongest{3'000};
+  return [=, done_at = std::optional<reactor::Instant>{}](
+             const Context& context, api::Progress& out) mutable -> Result<bool> {
+    if (!done_at) {
+      if (auto done = first(context, out); !done.ok() || !done.value()) return done;
+      done_at = context.now;
+    }
+    return is_settled(context.pool.inventory.at(vm)) || context.now >= *done_at + kLongest;
+  };
+}
+
 bool enters(const Change& change, VmState state) {
   return change.kind == ActorKind::vm && change.to == name_of(state);
 }
@@ -240,7 +253,9 @@ Decision accept(const Context& context, const api::CancelMigration& request) {
   if (migration && !migration->may_cancel())
     return refusal(
         "it moves by postcopy, so a cancel would lose the VM; wait until it has arrived");
-  return until_line(input::CancelAsked{vm.value()}, vm.value(), actor.host(), has_stayed);
+  Accepted out = until_line(input::CancelAsked{vm.value()}, vm.value(), actor.host(), has_stayed);
+  out.watch = then_settles(std::move(out.watch), vm.value());
+  return out;
 }
 
 }  // namespace actors::commands

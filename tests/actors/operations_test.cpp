@@ -66,6 +66,7 @@ TEST_CASE("migrate --cancel: the VM stays, whether it waits or is being copied")
   Client cancel{world, api::CancelMigration{{}, "a"}};
   REQUIRE(cancel.ends_within(5s));
   CHECK_FALSE(cancel.last.error);
+  CHECK(requests::decide(world, api::Migrate{{}, "a"}).ok());
   REQUIRE(move.ends_within(1s));
   CHECK(move.last.error == "the VM has not moved to h2");
   world.run(2min);
