@@ -165,12 +165,6 @@ void SimStore::read_info(const HostId& host, Done<HostInfo> done) {
   });
 }
 
-// The real reader pauses for 50 ms, which matters to no result. In a large pool it pauses longer.
-Duration SimStore::until_next_read() const {
-  const Duration pause = std::min(Duration{std::ssize(infos_) / 5}, Duration{200});
-  return pause < Duration{50} ? kPasses : pause - loop_.now().time_since_epoch() % pause;
-}
-
 void SimStore::add(HostSample sample) {
   if (gone() || !waiting_.empty()) {  // keeps the order of the samples
     if (waiting_.size() >= kMaxAppends) waiting_.pop_front();
@@ -178,7 +172,7 @@ void SimStore::add(HostSample sample) {
   }
   stats_.push_back({advance(last_id_, wall_clock()), std::move(sample)});
   if (std::exchange(delivering_, true)) return;
-  loop_.after(until_next_read(), [this] { deliver(); });
+  loop_.after(kPasses, [this] { deliver(); });
 }
 
 void SimStore::deliver() {

@@ -81,7 +81,6 @@ class SimStore final : public actors::ports::Store, public AgentOutlet {
     actors::ports::HostSample sample;
   };
   void keep_entry(const actors::StreamId& id, const actors::ports::JournalFields& entry);
-  Duration until_next_read() const;
   void deliver();
   void trim();
   void come_back();
