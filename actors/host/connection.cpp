@@ -27,7 +27,8 @@ bool HostActor::take(const HostContext& context, const ports::HostSample& sample
     return guard_.wrong() ? std::optional{guard_.wrong()->code} : std::nullopt;
   };
   const auto before = fault();
-  const auto verdict = guard_.judge(context.now, sample, info_ ? info_->cores : std::nullopt);
+  const auto verdict =
+      guard_.judge(context.now, sample, info_ ? info_->cores : std::nullopt, context.reads_since);
   if (fault() != before) tell(context, SamplesIgnored{guard_.wrong()});
   if (verdict == anew) load.forget();
   const bool taken =

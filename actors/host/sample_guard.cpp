@@ -12,7 +12,7 @@ using enum ReasonCode;
 namespace {
 
 constexpr Duration kClosest{50};  // agents send at most ten samples a second
-constexpr Duration kClockSlack{5'000};
+constexpr Duration kClockSlack{5'000}, kCatchesUp{1'000};
 // No sample is delayed longer than this. If only older samples arrive for this long, the last
 // accepted sample must have had a time in the future.
 constexpr Duration kLatest{60'000};
@@ -51,7 +51,8 @@ std::int64_t max_cpu(const ports::HostSample& sample) {
 }  // namespace
 
 SampleGuard::Verdict SampleGuard::judge(Instant now, const ports::HostSample& sample,
-                                        std::optional<std::int64_t> cores) {
+                                        std::optional<std::int64_t> cores,
+                                        std::optional<Instant> gap_ended) {
   const Mark mark{sample.seq, sample.t, sample.dt};
   const bool first = sample.boot != boot_;
   const bool earlier = !first && mark.seq <= last_.seq && mark.t <= last_.t;
@@ -59,7 +60,8 @@ SampleGuard::Verdict SampleGuard::judge(Instant now, const ports::HostSample& sa
   if (first || earlier) *this = {};
   if (!first && !earlier && mark.t > last_.t && mark.t - last_.t < kClosest) return Verdict::old;
   const auto figures = figure_fault(sample, cores);
-  const auto clock = first || earlier ? std::nullopt : clock_fault(now, mark);
+  const bool was_late = gap_ended && read_at_ < *gap_ended + kCatchesUp;
+  const auto clock = first || earlier ? std::nullopt : clock_fault(now, mark, was_late);
   // A sample with impossible figures does not count as a jump of the clock.
   const bool anew = clock && !figures && goes_on_elsewhere(mark);
   wrong_ = clock && !anew ? clock : figures;
@@ -73,14 +75,14 @@ SampleGuard::Verdict SampleGuard::judge(Instant now, const ports::HostSample& sa
 }
 
 // A restarted agent counts from 1 again. We cannot tell how many samples it missed, so we do not
-// check its clock then.
-std::optional<Reason> SampleGuard::clock_fault(Instant now, const Mark& mark) const {
+// check its clock then. If the last sample `was_late`, we cannot tell how much time has passed.
+std::optional<Reason> SampleGuard::clock_fault(Instant now, const Mark& mark, bool was_late) const {
   if (mark.seq <= last_.seq) return std::nullopt;
   if (mark.t <= last_.t) return Reason{.code = clock_back, .values = {(last_.t - mark.t).count()}};
   const Duration advanced = mark.t - last_.t;
   const Duration ahead = advanced - (now - read_at_);
   const Duration explained = last_.dt * missed(last_, mark) + kClockSlack;
-  if (ahead <= kClockSlack || advanced <= explained) return std::nullopt;
+  if (was_late || ahead <= kClockSlack || advanced <= explained) return std::nullopt;
   return Reason{.code = clock_ahead, .values = {ahead.count()}};
 }
 

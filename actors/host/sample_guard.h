@@ -32,8 +32,9 @@ class SampleGuard {
   };
 
   /// Checks one sample. `cores`: the host's number of cores; none: unknown, so CPU is not checked.
+  /// `gap_ended`: when the controller last began to read samples again.
   Verdict judge(reactor::Instant now, const ports::HostSample& sample,
-                std::optional<std::int64_t> cores);
+                std::optional<std::int64_t> cores, std::optional<reactor::Instant> gap_ended = {});
   /// What is wrong with the newest sample; none: it is good.
   const std::optional<Reason>& wrong() const { return wrong_; }
 
@@ -52,7 +53,7 @@ class SampleGuard {
     }
   };
 
-  std::optional<Reason> clock_fault(reactor::Instant now, const Mark& mark) const;
+  std::optional<Reason> clock_fault(reactor::Instant now, const Mark& mark, bool was_late) const;
   std::optional<Reason> figure_fault(const ports::HostSample& sample,
                                      std::optional<std::int64_t> cores);
   bool goes_on_elsewhere(const Mark& mark);

@@ -154,6 +154,17 @@ TEST_CASE("sample guard: a clock that steps ahead: believed anew after five stea
   CHECK(host.hears(shifted(sample(11), 60s)) == Verdict::good);
 }
 
+TEST_CASE("sample guard: an agent that was paused with the controller has no wrong clock") {
+  const Instant woke{20s};
+  for (const bool had_gap : {true, false}) {
+    SampleGuard guard;
+    const Instant gap_ended = had_gap ? woke : Instant{};
+    CHECK(guard.judge(woke, sample(1), kCores, gap_ended) == Verdict::good);
+    CHECK(guard.judge(woke + 50ms, shifted(sample(2), 7s), kCores, gap_ended) ==
+          (had_gap ? Verdict::good : Verdict::wrong));
+  }
+}
+
 TEST_CASE("sample guard: a clock that steps back, or stands: wrong; believed once it is steady") {
   Host host = after(5);
   CHECK(host.hears(shifted(sample(6), -1s)) == Verdict::wrong);  // as the fifth
