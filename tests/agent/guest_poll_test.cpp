@@ -28,7 +28,7 @@ struct PolledGuest {
 }  // namespace
 
 TEST_CASE_FIXTURE(PolledGuest, "guest poll: an idle guest is asked seldom, and its report lasts") {
-  CHECK(run(600, 0) == 10);
+  CHECK(run(600, 0) == 4);
   CHECK(poll.age() == 1s);
   CHECK(run(600, 5) < 35);
 }
@@ -37,7 +37,15 @@ TEST_CASE_FIXTURE(PolledGuest,
                   "guest poll: a busy guest is asked each second if it has a balloon") {
   CHECK(run(10, 500) == 10);
   has_balloons = false;
-  CHECK(run(10, 500) == 2);
+  CHECK(run(20, 500) == 2);
+}
+
+TEST_CASE_FIXTURE(PolledGuest, "guest poll: a guest's timers count only on a host with balloons") {
+  has_balloons = false;
+  CHECK(run(600, 25) == 4);
+  has_balloons = true;
+  CHECK(run(1, 25) == 1);
+  CHECK(run(60, 25) > 10);
 }
 
 TEST_CASE_FIXTURE(PolledGuest, "guest poll: it asks until a report can show a burst") {

@@ -29,9 +29,10 @@ class GuestPoll {
   static constexpr reactor::Duration kSettles{5'000};
 
   reactor::Instant now_{}, valid_at_{}, watched_until_{}, next_question_{}, expires_{};
-  std::array<std::int64_t, 3> cpu_us_{};  ///< of the last steps, the newest first
-  std::int64_t reported_cpu_us_ = 0;      ///< the last report shows the work up to here
-  bool has_reported_ = false;
+  std::int64_t cpu_us_ = 0;                ///< of the last step
+  std::array<std::int64_t, 3> work_us_{};  ///< the CPU time that counts, up to the last three steps
+  std::int64_t reported_us_ = 0;           ///< the last report shows the work up to here
+  bool has_reported_ = false, was_urgent_ = false;
 };
 
 }  // namespace tools::agent
