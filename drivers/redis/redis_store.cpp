@@ -37,15 +37,15 @@ Duration pause_after(const Value& hash) {
   return Duration{(std::max(length, kFree) - kFree) / kEachMs};
 }
 
-// Runs one command for each key, and returns the last reply. ARGV: how many commands are durable;
-// then for each command the number of its words, and these words. The key is not among them.
+// Runs one command for each key, and returns the last reply. ARGV has for each command: 1 if it is
+// durable, the number of its words, and these words. The key is not among them.
 constexpr const char* kRunCommands = R"(
 local at, reply = 2, nil
-for i, key in ipairs(KEYS) do
-  if i > tonumber(ARGV[1]) then redis.set_repl(redis.REPL_REPLICA) end
+for _, key in ipairs(KEYS) do
+  redis.set_repl(ARGV[at - 1] == '1' and redis.REPL_ALL or redis.REPL_REPLICA)
   local last = at + tonumber(ARGV[at])
   reply = redis.call(ARGV[at + 1], key, unpack(ARGV, at + 2, last))
-  at = last + 1
+  at = last + 2
 end
 return reply)";
 
@@ -153,8 +153,8 @@ void RedisStore::deleted(const HostId& host, const std::string& why) {
 
 void RedisStore::flooded(const HostId& host) {
   const Keys& keys = settings_.keys;
-  run({{"UNLINK", keys.stats(host)}, {"UNLINK", keys.replies(host)}, {"UNLINK", keys.host(host)}},
-      3);
+  for (const std::string& key : {keys.stats(host), keys.replies(host), keys.host(host)})
+    run({{.words = {"UNLINK", key}, .is_durable = true}});
   deleted(host, "an entry that is far too long (limit: 2 MiB, or about 10 000 fields)");
 }
 
@@ -237,19 +237,17 @@ void RedisStore::loaded(const std::vector<Value>& items) {
   if (records_wanted_) std::exchange(records_wanted_, {})(lead.tables[Table::hosts]);
   if (std::exchange(leading_, true)) return;
   said_.clear();
-  run({{"SET", settings_.keys.leader(), name}}, 1);
+  run({{.words = {"SET", settings_.keys.leader(), name}, .is_durable = true}});
   listener_.leading(std::move(lead));
   tell_deleted();
 }
 
-// The second word of each command is its only key. Only the first `durable` commands reach the disk
-// (kInMemory).
-void RedisStore::run(Commands commands, std::size_t durable, ReplyDone done) {
-  Words keys, arguments{std::to_string(durable)};
-  for (Words& words : commands) {
+void RedisStore::run(Batch batch, ReplyDone done) {
+  Words keys, arguments;
+  for (auto& [words, is_durable] : batch) {
     keys.push_back(std::move(words[1]));
     words.erase(words.begin() + 1);
-    arguments.push_back(std::to_string(words.size()));
+    arguments.insert(arguments.end(), {is_durable ? "1" : "0", std::to_string(words.size())});
     std::ranges::move(words, std::back_inserter(arguments));
   }
   lease_.run_fenced(kRunCommands, keys, std::move(arguments), std::move(done));
@@ -257,10 +255,10 @@ void RedisStore::run(Commands commands, std::size_t durable, ReplyDone done) {
 
 // Holding the lease is not enough: until leading(), the listener's data may be outdated.
 template <class T>
-void RedisStore::write(Commands&& commands, std::size_t durable, Done<T> done) {
+void RedisStore::write(Batch&& batch, Done<T> done) {
   if (!leading_)
     return loop_.post([done] { done(Error{Errc::unreachable, "this controller does not lead"}); });
-  run(std::move(commands), durable, [this, done = std::move(done)](const Result<Value>& reply) {
+  run(std::move(batch), [this, done = std::move(done)](const Result<Value>& reply) {
     if (!reply.ok()) {
       lease_.doubt("Redis takes no writes: " + reply.error().detail);
       done(not_written(reply.error()));
@@ -274,14 +272,17 @@ void RedisStore::write(Commands&& commands, std::size_t durable, Done<T> done) {
 
 void RedisStore::append(const JournalFields& entry, Done<StreamId> done) {
   const Fields fields = fit_entry(entry);
-  Commands commands = tail_.take();
-  const std::size_t durable = commands.size();
-  auto finish = [this, lines = commands, done = std::move(done)](const Result<StreamId>& id) {
+  Commands lines = tail_.take();
+  Batch batch;
+  for (const Words& words : lines)
+    batch.push_back({.words = words, .is_durable = true});
+  batch.push_back({with_fields({"XADD", settings_.keys.journal(), "*"}, fields)});
+  auto finish = [this, lines = std::move(lines),
+                 done = std::move(done)](const Result<StreamId>& id) {
     if (!id.ok()) tail_.put_back(lines);
     done(id);
   };
-  commands.push_back(with_fields({"XADD", settings_.keys.journal(), "*"}, fields));
-  write<StreamId>(std::move(commands), durable, std::move(finish));
+  write<StreamId>(std::move(batch), std::move(finish));
   trimmer_.note_appended(fields);
 }
 
@@ -305,18 +306,17 @@ bool RedisStore::append_in_background(const std::function<JournalFields()>& make
 void RedisStore::give(const HostId& host, const AgentCommand& command, Done<CommandId> done) {
   const Words add{"XADD", settings_.keys.commands(host), "MAXLEN", std::to_string(kCommandsKept),
                   "*"};
-  write(Commands{ring_doorbell(settings_.keys, host), with_fields(add, encode_command(command))}, 0,
+  write(Batch{{ring_doorbell(settings_.keys, host)}, {with_fields(add, encode_command(command))}},
         std::move(done));
 }
 
 void RedisStore::commit(const Writes& writes, Done<Unit> done) {
-  Commands commands;
-  for (const Write& one : writes) {
-    commands.push_back(row_command(one.text ? "SET" : "DEL", settings_.keys, one.table, one.key));
-    if (one.text) commands.back().push_back(*one.text);
+  Batch batch;
+  for (const auto& [table, key, text, is_durable] : writes) {
+    batch.push_back({row_command(text ? "SET" : "DEL", settings_.keys, table, key), is_durable});
+    if (text) batch.back().words.push_back(*text);
   }
-  const bool is_durable = std::ranges::any_of(writes, &Write::is_durable);
-  write(std::move(commands), is_durable ? writes.size() : 0, std::move(done));
+  write(std::move(batch), std::move(done));
 }
 
 void RedisStore::read(Table table, const std::string& key, Done<std::optional<std::string>> done) {

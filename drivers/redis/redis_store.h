@@ -68,13 +68,19 @@ class RedisStore final : public actors::ports::Store, public actors::ports::Agen
   void stop(std::function<void()> done);
 
  private:
+  struct Command {
+    Words words;              ///< the second one is its only key
+    bool is_durable = false;  ///< see kInMemory
+  };
+  using Batch = std::vector<Command>;
+
   void load();
   void loaded(const std::vector<Value>& items);
   void look_again();
   std::string obstacle() const;
-  void run(Commands commands, std::size_t durable, ReplyDone done = [](const auto&) {});
+  void run(Batch batch, ReplyDone done = [](const auto&) {});
   template <class T>
-  void write(Commands&& commands, std::size_t durable, actors::ports::Done<T> done);
+  void write(Batch&& batch, actors::ports::Done<T> done);
   void deleted(const actors::HostId& host, const std::string& why);
   void flooded(const actors::HostId& host);
   void tell_deleted();
