@@ -107,6 +107,7 @@ class Controller final : public ports::HypervisorListener, public ports::StoreLi
       const reactor::Result<ports::Writes>& writes,
       ports::Done<reactor::Unit> done = [](const auto&) {});
 
+  // These are in effects.cpp.
   void carry(const Effect& effect);
   void carry_out(const effect::ReadInfo& effect);
   void carry_out(const effect::ReadStatus& effect);
@@ -123,14 +124,12 @@ class Controller final : public ports::HypervisorListener, public ports::StoreLi
   void carry_out(const effect::RestartVm& effect);
   void carry_out(const effect::SendCommand& effect);
   void carry_out(const effect::SendAlert& effect);
-  ports::Done<reactor::Unit> reporter(const Effect& effect);
-  void report(const Effect& effect, const std::optional<input::Failure>& failure);
-
-  // These are in repair_effects.cpp.
   void carry_out(const effect::Create& effect);
   void carry_out(const effect::CheckRepair& effect);
   void carry_out(const effect::RepairCall& effect);
   void carry_out(const effect::SaveRepair& effect);
+  ports::Done<reactor::Unit> reporter(const Effect& effect);
+  void report(const Effect& effect, const std::optional<input::Failure>& failure);
 
   // These are in snapshot_transfer.cpp.
   bool prepares(const MigrationId& id) const;
