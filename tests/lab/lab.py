@@ -76,6 +76,12 @@ class Lab(RunningLab):
         self.busy = set()  # guests with a load
         self.worked_at = 0  # when a guest last booted, or stopped being busy
 
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.down()
+
     def up(self, hosts, options=()):
         self.names = [f"h{n + 1}" for n in range(hosts)]
         remove_lab_of_killed_test()

@@ -61,6 +61,12 @@ class Controller:
     def send(self, number):
         self.process.send_signal(number)
 
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.end()
+
     def end(self, number=signal.SIGTERM, within=75):
         """Its exit code; one that does not end by the signal is killed, which fails the test."""
         if self.process.poll() is None:

@@ -54,8 +54,7 @@ def main(lab):
     step(guest, "read its disk", lambda: lab("cache", "vm0"))
     step(guest, "balloon inflated", lambda: resize(guest, GUEST_MIB // 3))
     step(guest, "balloon released", lambda: resize(guest, GUEST_MIB))
-    controller = Controller(lab, {**RESERVES, "memory": {"reclaim": True}})
-    try:
+    with Controller(lab, {**RESERVES, "memory": {"reclaim": True}}) as controller:
         controller.follow()
         for autodeflate, mib_s in (("off", 30), ("off", 50), ("off", 75), ("off", 150), ("on", 400)):
             name = f"autodeflate-{autodeflate}-{mib_s}"  # nemuri remembers the need of each VM
@@ -65,13 +64,8 @@ def main(lab):
             time.sleep(5)
             grow(lab, guest, mib_s)
             lab("in", "h1", "virsh", f"destroy {name}; undefine {name}")
-    finally:
-        controller.end()
 
 
 if __name__ == "__main__":
-    the_lab = Lab()
-    try:
+    with Lab() as the_lab:
         main(the_lab)
-    finally:
-        the_lab.down()

@@ -32,8 +32,7 @@ def main(lab):
     hosts = [libvirt.open(lab("uri", name)) for name in lab.names]
     for n in range(VMS):
         hosts[n % 2].defineXML(tiny_vm(f"vm{n}"))
-    controller = Controller(lab, {"power": {"never_sleep": lab.names}, "snapshot_every": "5m"})
-    try:
+    with Controller(lab, {"power": {"never_sleep": lab.names}, "snapshot_every": "5m"}) as controller:
         controller.follow()
         pool = libvirt.open(f"qemu+unix:///system?socket={controller.socket}.libvirt")
         until(lambda: len(pool.listAllDomains()) == VMS, 120, "the controller knows all VMs")
@@ -43,13 +42,8 @@ def main(lab):
         measure(controller, "look up a name", 500, lambda: pool.lookupByName("vm7"))
         measure(controller, "read a definition", 2000, vm.XMLDesc)
         measure(controller, "change a VM", 200, lambda: vm.setAutostart(0))
-    finally:
-        controller.end()
 
 
 if __name__ == "__main__":
-    the_lab = Lab()
-    try:
+    with Lab() as the_lab:
         main(the_lab)
-    finally:
-        the_lab.down()

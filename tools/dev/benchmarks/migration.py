@@ -66,12 +66,9 @@ class Guest:
 
 @contextlib.contextmanager
 def controlled(lab, **migration):
-    controller = Controller(lab, {"migration": migration, "power": {"never_sleep": lab.names}})
-    try:
+    with Controller(lab, {"migration": migration, "power": {"never_sleep": lab.names}}) as controller:
         controller.follow().wait(60, actor="vm", name="vm0", to="running")
         yield controller
-    finally:
-        controller.end()
 
 
 def compare_encryption(lab, guest):
@@ -98,8 +95,5 @@ def main(lab):
 
 
 if __name__ == "__main__":
-    the_lab = Lab()
-    try:
+    with Lab() as the_lab:
         main(the_lab)
-    finally:
-        the_lab.down()

@@ -46,19 +46,13 @@ def main(lab):
     with subprocess.Popen([LAB_TOOL, "in", "h1", "timeout", "85", "collectd", "-fC", f"{lab.scratch}/collectd.conf"],
                           env=lab.environment, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL):
         measure(lab, "collectd", 60)
-    controller = Controller(lab, {"window": "10s"})
-    try:
+    with Controller(lab, {"window": "10s"}) as controller:
         tail = controller.follow()
         lab("agent", "h1", "start")
         tail.wait(120, name="h1", to="awake")
         measure(lab, "nemuri", SECONDS)
-    finally:
-        controller.end()
 
 
 if __name__ == "__main__":
-    own = Lab()
-    try:
-        main(own)
-    finally:
-        own.down()
+    with Lab() as the_lab:
+        main(the_lab)
