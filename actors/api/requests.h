@@ -35,6 +35,13 @@ struct Explain {
   static void fields(auto& archive, auto& self) { archive("name", self.name); }
 };
 
+/// Asks how far `reboot` has come. A controller that does not lead refuses it.
+struct GetReboot {
+  static constexpr auto kKind = "reboot_status"sv;
+  using Answer = RebootStatus;
+  static void fields(auto&, auto&) {}
+};
+
 /// A request that only the command socket takes.
 struct Command {
   using Answer = Progress;
@@ -143,6 +150,23 @@ struct Maintenance : Command {
   }
 };
 
+/// Reboots hosts in turn. Done at once. In the step `command`, the client runs its command for the
+/// current host, and then sends `succeeded` or `failed`.
+struct Reboot : Command {
+  static constexpr auto kKind = "reboot"sv;
+  static constexpr std::optional kIfNotLeading{reactor::Errc::busy};
+  RebootAction action{};
+  std::vector<HostId> hosts{};  ///< for `begin`; empty: all. For a result: its host
+  std::string client{};         ///< any unique name
+  bool has_command = false;     ///< for `begin` and `resume`
+  std::string why{};            ///< for `failed`
+  static void fields(auto& archive, auto& self) {
+    Command::fields(archive, self);
+    archive("action", self.action)("hosts", self.hosts)("client", self.client);
+    archive("has_command", self.has_command)("why", self.why);
+  }
+};
+
 /// Lets empty hosts sleep, although a person has just used them. Done when they sleep.
 struct Sleep : Command {
   static constexpr auto kKind = "sleep"sv;
@@ -195,8 +219,8 @@ struct Inhibit : Command {
 };
 
 /// The requests that only read. Both sockets take them.
-using Queries = std::tuple<GetStatus, GetControllers, GetMeters, Explain>;
+using Queries = std::tuple<GetStatus, GetControllers, GetMeters, Explain, GetReboot>;
 using Commands = std::tuple<GetProgress, Place, Create, Start, Stop, Migrate, CancelMigration,
-                            Recover, Repair, Maintenance, Sleep, Wake, TestWake, Inhibit>;
+                            Recover, Repair, Maintenance, Reboot, Sleep, Wake, TestWake, Inhibit>;
 
 }  // namespace actors::api

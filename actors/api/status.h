@@ -5,6 +5,7 @@
 #include "actors/host/host_actor.h"
 #include "actors/messages/change.h"
 #include "actors/messages/inhibitors.h"
+#include "actors/messages/reboot_plan.h"
 #include "actors/vm/vm_actor.h"
 
 namespace actors::api {
@@ -288,13 +289,25 @@ struct Status : ControlPlane {
   std::vector<InhibitorStatus> inhibitors{};
   std::vector<std::string> warnings{};  ///< about the settings, for people
   std::optional<std::string> repair{};  ///< what `nemuri recover` does now
+  std::optional<std::string> reboot{};  ///< what `nemuri reboot` does now, or why it has stopped
   static void fields(auto& archive, auto& self) {
     ControlPlane::fields(archive, self);
     archive("pool", self.pool)("state", self.state)("why", self.why);
     archive("clears_in_ms", self.clears_in)("dry_run", self.dry_run)("hosts", self.hosts);
     archive("vms", self.vms)("shut_off", self.shut_off)("migrations", self.migrations);
     archive("alerts", self.alerts)("inhibitors", self.inhibitors)("repair", self.repair);
-    archive("warnings", self.warnings);
+    archive("warnings", self.warnings)("reboot", self.reboot);
+  }
+};
+
+/// How far the last `nemuri reboot` has come.
+struct RebootStatus {
+  static constexpr auto kKind = "reboot"sv;
+  RebootPlan plan{};
+  std::string text{};                    ///< for people
+  std::vector<std::string> waits_for{};  ///< what keeps the step from being done
+  static void fields(auto& archive, auto& self) {
+    archive("plan", self.plan)("text", self.text)("waits_for", self.waits_for);
   }
 };
 

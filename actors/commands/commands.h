@@ -65,6 +65,14 @@ Decision accept(const Context& context, const api::Sleep& request);
 Decision accept(const Context& context, const api::Wake& request);
 Decision accept(const Context& context, const api::TestWake& request);
 
+/// Adds what keeps the host from being empty, for people.
+void add_what_is_left(const Context& context, const Host& host, std::vector<std::string>& out);
+
+// These are in reboot.cpp.
+Decision accept(const Context& context, const api::Reboot& request);
+/// Errors: busy.
+reactor::Result<api::RebootStatus> reboot_status(const Context& context);
+
 // This is in inhibit.cpp.
 Decision accept(const Context& context, const api::Inhibit& request);
 

@@ -34,22 +34,6 @@ std::string why_still_there(const api::VmStatus& vm) {
   return fmt::format("{} on {} ({})", shown_name(vm.name, vm.id), vm.host.text, why);
 }
 
-// While the host's libvirt does not answer, its VMs may be listed under another host with a copy.
-void add_what_is_left(const Context& context, const Host& host, std::vector<std::string>& out) {
-  using enum HostState;
-  const std::string& name = host.name().text;
-  const HostState state = host.actor.state();
-  for (const VmId& vm : host.use.residents)
-    out.push_back(why_still_there(vm_status(context.now, context.reconciler, vm)));
-  if (host.limits.duty) out.push_back(name + " " + to_text(*host.limits.duty));
-  if (state != awake && state != asleep && state != switched_off)
-    out.push_back(fmt::format("{} is {}", name, name_of(state)));
-  else if (Pool::needed_by(host) > 0 && host.use.residents.empty())
-    out.push_back(name + " may still have a part of a VM; see nemuri status");
-  else if (state == awake && !host.actor.connected())
-    out.push_back("libvirt on " + name + " does not answer");
-}
-
 void say_empty(const Pool& pool, const std::vector<HostId>& hosts, std::vector<std::string>& out) {
   std::string end = "When you are done: nemuri maintenance --end";
   for (const HostId& id : hosts) {
@@ -148,6 +132,22 @@ struct UntilTested {
 
 }  // namespace
 
+// While the host's libvirt does not answer, its VMs may be listed under another host with a copy.
+void add_what_is_left(const Context& context, const Host& host, std::vector<std::string>& out) {
+  using enum HostState;
+  const std::string& name = host.name().text;
+  const HostState state = host.actor.state();
+  for (const VmId& vm : host.use.residents)
+    out.push_back(why_still_there(vm_status(context.now, context.reconciler, vm)));
+  if (host.limits.duty) out.push_back(name + " " + to_text(*host.limits.duty));
+  if (state != awake && state != asleep && state != switched_off)
+    out.push_back(fmt::format("{} is {}", name, name_of(state)));
+  else if (Pool::needed_by(host) > 0 && host.use.residents.empty())
+    out.push_back(name + " may still have a part of a VM; see nemuri status");
+  else if (state == awake && !host.actor.connected())
+    out.push_back("libvirt on " + name + " does not answer");
+}
+
 std::optional<reactor::Error> unknown_host(const Pool& pool, const std::vector<HostId>& hosts) {
   for (const HostId& host : hosts)
     if (!pool.hosts.contains(host)) return refusal("no host '" + host.text + "' in the pool");
@@ -161,6 +161,9 @@ Decision accept(const Context& context, const api::Maintenance& request) {
   Accepted out;
   for (const HostId& id : request.hosts) {
     const Host& host = context.pool.hosts.at(id);
+    if (context.pool.reboot.will_empty(id) && (request.on || context.pool.reboot.holds(id)))
+      return refusal("`nemuri reboot` needs " + id.text +
+                     "; to end that, type nemuri reboot --cancel");
     const auto known = host.actor.record().maintenance_until();
     if (request.on && host.actor.in_maintenance() && (!known || ends_later(known, until)))
       out.answer.messages.push_back(

@@ -262,6 +262,7 @@ void Controller::leading(ports::Leadership lead) {
     event.histories = tables::histories(saved_[Table::histories]);
     event.holds = tables::holds(saved_[Table::holds], loop_.now(), since_1970());
     event.repair = tables::saved_repair(saved_[Table::pool], since_1970());
+    event.reboot = tables::saved_reboot(saved_[Table::pool]);
   } else {
     carry_out(effect::SaveRepair{});
     for (const Inhibitor& one : tables::inhibitors(saved_[Table::pool], {}))  // it may have ended

@@ -51,6 +51,9 @@ void Controller::carry(const Effect& effect) {
       [&](const effect::SaveInhibitor& it) {
         commit(tables::save_inhibitor(reconciler_.pool().inhibitors, it.id, since_1970()));
       },
+      [&](const effect::SaveReboot&) {
+        commit(tables::save_reboot(reconciler_.pool().reboot.plan()));
+      },
       [&](const effect::UpdateMigration& it) {
         commit(tables::update_migration(saved_[Table::migrations], it.move), reporter(it));
       },

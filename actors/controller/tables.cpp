@@ -70,6 +70,16 @@ Writes save_repair(const Rows& pool, const std::optional<Repair>& repair, Durati
   return {{Table::pool, "repair", json_text(saved)}};
 }
 
+std::optional<RebootPlan> saved_reboot(const Rows& pool) {
+  RebootPlan out;
+  if (!pool.contains("reboot") || !from_json_text(pool.at("reboot"), out)) return std::nullopt;
+  return out;
+}
+
+Writes save_reboot(const RebootPlan& plan) {
+  return {{Table::pool, "reboot", json_text(plan)}};
+}
+
 Writes save_migration(const SavedMigration& move, const std::string& xml) {
   const std::string vm = move.vm.text();
   return {{Table::definitions, vm, xml}, {Table::migrations, vm, json_text(move)}};

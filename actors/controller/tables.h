@@ -22,6 +22,8 @@ std::vector<Inhibitor> inhibitors(const ports::Rows& pool, Duration ahead);
 std::optional<SavedRepair> saved_repair(const ports::Rows& pool, Duration ahead);
 ports::Writes save_repair(const ports::Rows& pool, const std::optional<Repair>& repair,
                           Duration ahead);
+std::optional<RebootPlan> saved_reboot(const ports::Rows& pool);
+ports::Writes save_reboot(const RebootPlan& plan);
 ports::Writes save_inhibitor(const Inhibitors& all, const InhibitorId& id, Duration ahead);
 
 ports::Writes save_migration(const ports::SavedMigration& move, const std::string& xml);

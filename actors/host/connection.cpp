@@ -77,7 +77,7 @@ void HostActor::take(const HostContext& context, const ports::HostInfo& info) {
   if (record_.is_dead() && record_.boot() != info.boot) edit_record().set_dead(false);
   if (record_.boot() != info.boot) edit_record().booted(info.boot);
   const bool was_down = state() == HostState::asleep || state() == HostState::waking;
-  if (was_down && info_ && info_->boot != info.boot && !profile_.powers_off())
+  if (was_down && info_ && info_->boot != info.boot && !profile_.powers_off() && !in_maintenance())
     report(context, {ReasonCode::booted_instead});
   const bool first = !std::exchange(info_, info);
   if (record_.is_dead()) info_->vms.clear();  // Redis still has its last report

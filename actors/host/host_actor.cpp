@@ -140,7 +140,9 @@ void HostActor::follow_inhibitors(const HostContext& context, const Demand& dema
 // A host that has just woken waits one turn, because the next turn may choose it for the reserve.
 // After a power cut of the whole pool, only its last info shows that a host had VMs.
 Needed HostActor::needed(const HostContext& context, const Demand& demand) {
-  if (in_maintenance()) return {};
+  if (in_maintenance())
+    return {.reboot = demand.reboot && demand.vms == 0 && demand.may_act && demand.may_sleep &&
+                      connected()};
   const PowerSettings& power = context.settings.power;
   const bool act = demand.may_act && !context.settings.dry_run;
   const bool too_early =
@@ -195,10 +197,14 @@ void HostActor::send(const HostContext& context, ports::CommandKind kind) {
   if (suspends) suspend_command_.reset();
   const Duration ttl = std::min(Duration{10'000}, power.suspend_timeout);
   ports::AgentCommand command{kind, boot(), epoch_for(context.epoch), ttl, suspend_command_};
-  if (suspends && power.manual_grace > Duration{}) command.manual_grace = power.manual_grace;
-  if (suspends && profile_.max_sleep > Duration{})
-    command.wake_after = test_alarm_.value_or(profile_.max_sleep);
-  if (suspends && profile_.powers_off()) command.mode = profile_.mode;
+  if (suspends && power_.reboots()) {
+    command.mode = ports::SleepMode::reboot;
+  } else if (suspends) {
+    if (power.manual_grace > Duration{}) command.manual_grace = power.manual_grace;
+    if (profile_.max_sleep > Duration{})
+      command.wake_after = test_alarm_.value_or(profile_.max_sleep);
+    if (profile_.powers_off()) command.mode = profile_.mode;
+  }
   context.out.ask(effect::SendCommand{config_.name, std::move(command)});
 }
 
@@ -234,7 +240,7 @@ void HostActor::take(const HostContext& context, const ports::Reply& reply) {
     suspend_command_ = reply.command;
   if (suspend_command_ != reply.command) return;
   if (reply.kind == ports::ReplyKind::going_down && info_) {
-    if (suspends) edit_record().went_down(context.now);
+    if (suspends && !power_.reboots()) edit_record().went_down(context.now);
     info_->state = ports::AgentState::down;
     info_->vms.clear();  // the agent has just checked that there are none
     disconnect(context);

@@ -37,6 +37,7 @@ struct Demand {
   std::int64_t watched = 0;           ///< of `vms`: those that nemuri only looks for here
   bool may_sleep = true;              ///< false: another manager could still start a VM here
   std::optional<Reason> inhibited{};  ///< an inhibitor needs the host awake
+  bool reboot = false;                ///< `nemuri reboot` waits for the end of this boot
 };
 
 /// The connection to a host's libvirt. It is closed while the host sleeps.

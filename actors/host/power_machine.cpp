@@ -23,7 +23,7 @@ constexpr Duration kAfterInUse{10'000};    // pause before the next command to a
 constexpr Duration kPollOften{10'000}, kPollSeldom{60'000};  // reads of the power state
 
 // The state diagram, design.md §7. tests/actors/power_machine_test.cpp has a case for every pair.
-constexpr std::array<std::pair<HostState, HostState>, 21> kHostTransitions{{
+constexpr std::array<std::pair<HostState, HostState>, 22> kHostTransitions{{
     {unreachable, unreachable},   // it may be asleep, so a wake is tried
     {unreachable, awake},         // agent and libvirt answer
     {unreachable, asleep},        // its agent last reported that the host goes to sleep
@@ -32,6 +32,7 @@ constexpr std::array<std::pair<HostState, HostState>, 21> kHostTransitions{{
     {awake, suspending},          // no VM on it, coming or leaving
     {suspending, asleep},  // the agent announced it, samples stopped, and the check confirmed it
     {suspending, awake},   // in use, command lost, or awake again at once
+    {suspending, waking},  // it reboots
     {suspending, faulty},  // refused, or not asleep in time
     {asleep, waking},      // needed, or it has begun to boot
     {asleep, awake},       // woken by a person or by its own alarm
@@ -240,9 +241,12 @@ PowerMachine::Next PowerMachine::wake_unseen(Context& context) {
 
 PowerMachine::Next PowerMachine::on_awake(Context& context) {
   if (Next gone = missing(context)) return gone;
-  if (!context.get<Needed>()) return {};  // only Needed brings a fresh count of VMs
-  auto why = idle(context.now, context.profile, context.settings);
-  if (!why || !may_suspend_) return {};
+  const auto* needed = context.get<Needed>();
+  if (!needed) return {};  // only Needed brings a fresh count of VMs
+  auto why = may_suspend_ ? idle(context.now, context.profile, context.settings) : std::nullopt;
+  if (needed->reboot && context.now >= not_before_) why = Reason{host_reboots};
+  if (!why) return {};
+  reboots_ = needed->reboot;
   why->clears_at = until_ = context.now + context.settings.suspend_timeout;
   context.out.effects.emplace_back(TellAgent{CommandKind::suspend});
   return Step{suspending, *std::move(why)};
@@ -329,7 +333,11 @@ PowerMachine::Next PowerMachine::answered(Context& context, const CommandAnswere
       until_ = std::max(until_, since_ + context.profile.down_timeout);
       asked_power_.reset();
       context.out.effects.emplace_back(TellAgent{CommandKind::ack});
-      return {};
+      if (!reboots_) return {};
+      connected_ = false;
+      waking_.watch(context.now);
+      until_ = context.now + kRebootTimeout;
+      return Step{waking, {.code = reboot_announced, .clears_at = until_}};
     case ReplyKind::refused: break;
   }
   suspend_notice_at_.reset();
@@ -428,7 +436,7 @@ PowerMachine::Next PowerMachine::give_up_wake(const Context& context) {
   const bool known = context.profile.is_watched() && power_ && waking_.requests() > 0;
   const bool stays_off = known && power_ != ports::Power::on;
   if (context.now < (stays_off ? since_ + context.settings.wake_timeout : until_)) return {};
-  if (reads_on(context.profile)) return fail(context, boot_timed_out);
+  if (reads_on(context.profile) || waking_.requests() == 0) return fail(context, boot_timed_out);
   return fail(context, wake_timed_out, what_was_tried(context.profile, waking_));
 }
 

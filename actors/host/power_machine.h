@@ -20,6 +20,7 @@ struct Needed {
   std::optional<Duration> test_sleep{};  ///< in a wake test: nemuri wakes the host after this time
   bool reserve = false;                  ///< the host stays awake for the next busy VM
   std::int64_t watched = 0;              ///< of `vms`: a mere search for a VM does not count as use
+  bool reboot = false;                   ///< the host is empty, and must reboot now
 };
 struct Connected {
   bool up = false;  ///< libvirt answers
@@ -99,6 +100,9 @@ struct HostOutcome {
   friend bool operator==(const HostOutcome&, const HostOutcome&) = default;
 };
 
+/// For the shutdown and the boot of a server together.
+inline constexpr std::chrono::minutes kRebootTimeout{20};
+
 class PowerMachine {
  public:
   HostOutcome on(reactor::Instant now, const PowerProfile& profile, const PowerSettings& settings,
@@ -128,6 +132,8 @@ class PowerMachine {
   const std::optional<Reason>& inhibited() const { return inhibited_; }
   /// True if the agent refused a command to sleep, and no suspend has been confirmed since.
   bool refused_sleep() const { return refused_; }
+  /// True if the last command to go down was a reboot.
+  bool reboots() const { return reboots_; }
   /// The last wake: what was tried, and since when.
   const Waking& last_wake() const { return waking_; }
 
@@ -143,6 +149,7 @@ class PowerMachine {
     archive("sample_fault", self.sample_fault_)("inhibited", self.inhibited_);
     archive("refused", self.refused_)("wanted", self.wanted_)("last_power", self.last_power_);
     archive("power", self.power_)("released_at", self.released_at_)("in_use", self.in_use_);
+    archive("reboots", self.reboots_);
   }
 
  private:
@@ -203,6 +210,7 @@ class PowerMachine {
   std::optional<Reason> sample_fault_;  ///< why its samples are ignored
   std::int64_t failures_ = 0;           ///< failures in a row
   Waking waking_;
+  bool reboots_ = false;  ///< see reboots()
   bool refused_ = false;  ///< see refused_sleep()
   bool down_ = false;     ///< was `asleep`, and has not been `awake` since
   std::optional<reactor::Instant>

@@ -186,6 +186,13 @@ struct SaveRepair {
   static void fields(auto&, auto&) {}
 };
 
+/// Saves how far `nemuri reboot` has come.
+struct SaveReboot {
+  static constexpr auto kKind = "save_reboot"sv;
+  static constexpr bool kConsequences = false;
+  static void fields(auto&, auto&) {}
+};
+
 /// Saves the host's record for the next controller.
 struct SaveRecord {
   static constexpr auto kKind = "save_record"sv;
@@ -266,7 +273,7 @@ using Effect =
                  effect::SaveRecord, effect::SaveInhibitor, effect::SendCommand, effect::Probe,
                  effect::WakeHost, effect::SendAlert, effect::RestoreSnapshots, effect::ReadCloud,
                  effect::Cordon, effect::CheckRepair, effect::RepairCall, effect::SaveRepair,
-                 effect::ReadProgress>;
+                 effect::ReadProgress, effect::SaveReboot>;
 
 /// The result of a turn.
 struct Turn {

@@ -11,7 +11,8 @@ Reason Inhibitor::reason() const {
   const auto end = is_leased() ? std::nullopt : until;
   if (what == Inhibit::pause) return {.code = pause_begun, .clears_at = end};
   if (holder == Holder::agent) return {.code = in_use, .detail = why, .clears_at = end};
-  if (holder != Holder::nemuri) return {inhibited, {}, as_name(id.name), why, end};
+  if (holder != Holder::nemuri || what > Inhibit::grace)
+    return {inhibited, {}, as_name(id.name), why, end};
   if (id.vm) return {.code = held_manually, .detail = why, .clears_at = end};
   return {manual_use, {(end.value_or(since) - since).count()}, {}, why, end};
 }

@@ -15,12 +15,13 @@ namespace actors {
 enum class Inhibit {
   nothing,  ///< it has expired, but its cause lasts
   grace,    ///< a VM stays, or an awake host stays awake, unless an operator wants otherwise
+  drain,    ///< no VM moves to save power
   sleep,    ///< hosts are woken and stay awake, and no VM moves to save power
   pause,    ///< only for the pool: no VM moves, and no host goes to sleep
   all       ///< hosts are woken and stay awake, and no VM moves
 };
 constexpr auto names(Inhibit) {
-  return std::array{"nothing"sv, "grace"sv, "sleep"sv, "pause"sv, "all"sv};
+  return std::array{"nothing"sv, "grace"sv, "drain"sv, "sleep"sv, "pause"sv, "all"sv};
 }
 
 /// Who ends an inhibitor.
@@ -29,7 +30,7 @@ enum class Holder {
   command,  ///< `nemuri inhibit -- COMMAND`, which renews it
   call,     ///< a call on the pool's libvirt socket, which renews it
   agent,    ///< the host's agent, when it no longer sees the use
-  nemuri    ///< its time
+  nemuri    ///< its time, or the end of `nemuri reboot`
 };
 constexpr auto names(Holder) {
   return std::array{"person"sv, "command"sv, "call"sv, "agent"sv, "nemuri"sv};

@@ -7,6 +7,7 @@
 #include "actors/history/history.h"
 #include "actors/messages/host_record.h"
 #include "actors/messages/inhibitors.h"
+#include "actors/messages/reboot_plan.h"
 #include "actors/messages/repair_plan.h"
 #include "actors/ports/agent_commands.h"
 #include "actors/ports/cloud.h"
@@ -323,6 +324,20 @@ struct RepairCallDone {
   static void fields(auto& archive, auto& self) { archive("failure", self.failure); }
 };
 
+/// A request of `nemuri reboot`.
+struct RebootAsked {
+  static constexpr auto kKind = "reboot_asked"sv;
+  RebootAction action{};
+  std::vector<HostId> hosts{};  ///< only for `begin`
+  std::string client{};
+  bool has_command = false;
+  std::string why{};  ///< only for `failed`
+  static void fields(auto& archive, auto& self) {
+    archive("action", self.action)("hosts", self.hosts)("client", self.client);
+    archive("has_command", self.has_command)("why", self.why);
+  }
+};
+
 /// A standby controller or a replica of Redis has failed, or is ready again.
 struct StandbyChanged {
   static constexpr auto kKind = "standby_changed"sv;
@@ -372,8 +387,8 @@ using HostRecords = std::map<HostId, SavedHost>;
 using Holds = std::map<VmId, reactor::Instant>;
 
 /// This controller leads, and this is the content of the store. A reconciler gets `records`,
-/// `inhibitors`, `histories` and `repair` only once. After an interruption its own are the newest,
-/// and it saves them again.
+/// `inhibitors`, `histories`, `repair` and `reboot` only once. After an interruption its own are
+/// the newest, and it saves them again.
 struct Leading {
   static constexpr auto kKind = "leading"sv;
   std::int64_t epoch = 0;
@@ -384,11 +399,12 @@ struct Leading {
   LoadHistories histories{};
   std::optional<Holds> holds{};
   std::optional<SavedRepair> repair{};
+  std::optional<RebootPlan> reboot{};
   static void fields(auto& archive, auto& self) {
     archive("epoch", self.epoch)("records", self.records)("moves", self.moves);
     archive("snapshots", self.snapshots)("inhibitors", self.inhibitors)("histories",
                                                                         self.histories);
-    archive("holds", self.holds)("repair", self.repair);
+    archive("holds", self.holds)("repair", self.repair)("reboot", self.reboot);
   }
 };
 
@@ -478,6 +494,6 @@ using Input =
                  input::Ticked, input::SnapshotsSaved, input::SnapshotsRestored, input::ClockSet,
                  input::Calibrated, input::RepairAsked, input::RepairCallDone, input::CloudRead,
                  input::CordonDone, input::StandbyChanged, input::ProgressRead, input::CancelAsked,
-                 input::HostJoined, input::SamplesUnread>;
+                 input::HostJoined, input::SamplesUnread, input::RebootAsked>;
 
 }  // namespace actors

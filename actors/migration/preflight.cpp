@@ -72,10 +72,6 @@ class Report {
   std::vector<Finding> found_;
 };
 
-std::string version(std::int64_t number) {
-  return fmt::format("{}.{}.{}", number / 1'000'000, number / kMinor % kMinor, number % kMinor);
-}
-
 const HostFacts* facts_of(const HostSide& side) {
   return side.info && side.info->facts ? &*side.info->facts : nullptr;
 }
@@ -170,7 +166,7 @@ void libvirt(const Move& move, Report& report) {
     if (!side->capabilities || side->capabilities->libvirt_version >= kResumes) continue;
     report.add(precopy, Check::libvirt, "upgrade libvirt of " + side->host.text,
                "libvirt {} on {}: resuming a broken postcopy needs 8.5.0 or later",
-               version(side->capabilities->libvirt_version), side->host.text);
+               version_text(side->capabilities->libvirt_version), side->host.text);
   }
   const std::int64_t there =
       move.target.capabilities ? move.target.capabilities->libvirt_version : 0;
@@ -178,7 +174,7 @@ void libvirt(const Move& move, Report& report) {
   report.add(precopy, Check::libvirt,
              "install libvirt 11.4 or later there; on Debian 13, enable backports and type "
              "`apt install -t trixie-backports libvirt-daemon-system libvirt-clients`",
-             "libvirt {} on {} crashes when it resumes a broken postcopy", version(there),
+             "libvirt {} on {} crashes when it resumes a broken postcopy", version_text(there),
              move.target.host.text);
 }
 
@@ -187,15 +183,15 @@ void qemu(const Move& move, Report& report) {
     if (!side->capabilities || side->capabilities->qemu_version >= kQemuRecovers) continue;
     report.add(precopy, Check::qemu, "upgrade QEMU of " + side->host.text,
                "QEMU {} on {}: resuming a broken postcopy needs 3.0.0 or later",
-               version(side->capabilities->qemu_version), side->host.text);
+               version_text(side->capabilities->qemu_version), side->host.text);
   }
   if (!move.source.capabilities || !move.target.capabilities) return;
   const auto from = move.source.capabilities->qemu_version,
              to = move.target.capabilities->qemu_version;
-  if (to / kMinor < from / kMinor)
+  if (ports::release_of(to) < ports::release_of(from))
     report.add(precopy, Check::qemu, "upgrade QEMU of the target",
-               "QEMU {} on {} is older than {} on {}, and may reject the VM", version(to),
-               move.target.host.text, version(from), move.source.host.text);
+               "QEMU {} on {} is older than {} on {}, and may reject the VM", version_text(to),
+               move.target.host.text, version_text(from), move.source.host.text);
 }
 
 void emulation(const Move& move, Report& report) {
@@ -203,7 +199,7 @@ void emulation(const Move& move, Report& report) {
   report.add(
       no, Check::qemu, "allow postcopy, or use KVM or QEMU 10",
       "it may move only by precopy, but without KVM, QEMU {} on {} corrupts a guest that way",
-      version(move.source.capabilities->qemu_version), move.source.host.text);
+      version_text(move.source.capabilities->qemu_version), move.source.host.text);
 }
 
 // A definition that has never run may leave architecture and machine type to libvirt.
@@ -224,7 +220,7 @@ void guest_kind(const Move& move, Report& report) {
     report.add(no, Check::machine,
                "upgrade QEMU of " + host + ", or restart the VM with a machine type that both have",
                "machine type {} is not known to QEMU {} of {}", as_name(vm.machine),
-               version(move.target.capabilities->qemu_version), host);
+               version_text(move.target.capabilities->qemu_version), host);
 }
 
 void cpu(const Move& move, Report& report) {
@@ -405,6 +401,10 @@ std::optional<Finding> first_finding(const Move& move, Severity min) {
 }
 
 }  // namespace
+
+std::string version_text(std::int64_t number) {
+  return fmt::format("{}.{}.{}", number / 1'000'000, number / kMinor % kMinor, number % kMinor);
+}
 
 std::vector<Finding> examine(const Move& move) {
   Report report{move, warning};

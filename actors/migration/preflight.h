@@ -103,4 +103,7 @@ ports::MigrationMode safe_mode(const Move& move);
 /// True if QEMU can send the VM over several connections (multifd) in this mode.
 bool allows_streams(const Move& move, ports::MigrationMode mode);
 
+/// 8'005'000 gives "8.5.0".
+std::string version_text(std::int64_t number);
+
 }  // namespace actors::preflight

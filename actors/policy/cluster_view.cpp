@@ -240,7 +240,8 @@ HostView* ClusterView::best(const CpuDemand& cpu, Kib memory, Kib full_memory, c
                             const auto& may_go_to) {
   const Load need{cpu.now, memory};
   HostView* best = nullptr;
-  std::tuple<bool, bool, bool, bool, ReadyRank, bool, bool, Milliwatts, std::int64_t, std::int64_t>
+  std::tuple<bool, bool, bool, bool, bool, ReadyRank, bool, bool, Milliwatts, std::int64_t,
+             std::int64_t>
       lowest;
   for (HostView& host : hosts()) {
     if (!host.usable || !host.fits(need)) continue;
@@ -248,6 +249,7 @@ HostView* ClusterView::best(const CpuDemand& cpu, Kib memory, Kib full_memory, c
     const bool rotate = pool_.settings.power.rotate && !host.awake;
     const decltype(lowest) rank{vm && vm->failed_to_reach(host.host->name()),
                                 host.vms > 0 && host.cpu.usual + cpu.usual > host.max.cpu,
+                                pool_.reboot.will_empty(host.host->name()),
                                 !used,
                                 host.refused_sleep,
                                 host.rank,

@@ -63,6 +63,14 @@ Verdict capabilities(const Placement& it) {
   return no ? Verdict{cannot_take(it.target.name(), *no)} : std::nullopt;
 }
 
+// An upgrade is on its way through the pool, and only the other direction is supported.
+Verdict upgrade(const Placement& it) {
+  if (it.new_vm || !it.pool.reboot.current()) return {};
+  const Host& source = it.pool.hosts.at(it.pool.vms.at(it.vm).actor.host());
+  return has_older_qemu(it.target, source) ? Verdict{refusal(it, ReasonCode::older_qemu)}
+                                           : std::nullopt;
+}
+
 // What earlier target checks have found about disks and networks.
 Verdict rejections(const Placement& it) {
   if (it.asker == Asker::holder) return {};
@@ -72,8 +80,8 @@ Verdict rejections(const Placement& it) {
   return no ? Verdict{refusal(it, ReasonCode::target_rejected, no->why)} : std::nullopt;
 }
 
-constexpr std::array kFilters{usable, room,  source,       doubt,     inhibitors,
-                              cloud,  rules, capabilities, rejections};
+constexpr std::array kFilters{usable, room,  source,       doubt,   inhibitors,
+                              cloud,  rules, capabilities, upgrade, rejections};
 
 }  // namespace
 

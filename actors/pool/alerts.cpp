@@ -128,7 +128,7 @@ void Alerts::watch_inhibitors(Instant now, const Pool& pool) {
   std::set<std::string> lasting;
   for (const Inhibitor& one : pool.inhibitors.all()) {
     const bool frozen = one.id.name == name_of(ports::UseKind::freeze);
-    if (one.holder == Holder::person || !one.wakes() ||
+    if (one.holder == Holder::person || one.what <= Inhibit::grace ||
         now - one.since < (frozen ? kLongFreeze : kLongUse))
       continue;
     const Change subject = about_subject(pool, one, {.code = inhibited_long, .detail = one.why});

@@ -35,7 +35,8 @@ const Inhibitor* keeps_in_place(const Pool& pool, const VmId& vm, Motive motive)
     if (!one.id.host.text.empty() && one.id.host != here) return false;
     if (one.what == Inhibit::grace)
       return one.id.vm && motive != Motive::asked && !operator_needs_room(pool.hosts.at(here));
-    return one.what == Inhibit::all || (one.what == Inhibit::sleep && saves_power(motive));
+    const bool forbids_drains = one.what == Inhibit::drain || one.what == Inhibit::sleep;
+    return one.what == Inhibit::all || (forbids_drains && saves_power(motive));
   };
   const Inhibitor* out = nullptr;
   for (const Inhibitors::List list : {all.of(vm), all.of(here), all.of_pool()})

@@ -147,6 +147,12 @@ std::optional<VmId> Pool::other_writer(const std::string& disk, const VmId& but)
   return std::nullopt;
 }
 
+bool has_older_qemu(const Host& host, const Host& than) {
+  const auto &one = host.capabilities.last(), &other = than.capabilities.last();
+  return one && other &&
+         ports::release_of(one->qemu_version) < ports::release_of(other->qemu_version);
+}
+
 std::int64_t Pool::needed_by(const Host& host) {
   const auto waits = [&](const auto& vm) { return !host.starts.contains(vm.first); };
   const std::int64_t autostarts =
@@ -438,7 +444,7 @@ void Pool::count_moves(const MigrationPlan& plan, std::int64_t by) {
 }
 
 bool Pool::consistent() const {
-  if (repair && !repair->consistent()) return false;
+  if ((repair && !repair->consistent()) || !reboot.consistent()) return false;
   for (const RuleGroups::Group& group : rules.all())
     if (!std::ranges::all_of(group.vms, [this](const VmId& vm) { return vms.contains(vm); }))
       return false;

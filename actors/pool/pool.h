@@ -12,6 +12,7 @@
 #include "actors/host/capability_cache.h"
 #include "actors/host/cloud_node.h"
 #include "actors/host/host_actor.h"
+#include "actors/host/rolling_reboot.h"
 #include "actors/inventory/inventory.h"
 #include "actors/migration/migration.h"
 #include "actors/migration/preflight.h"
@@ -247,6 +248,9 @@ struct DeferredMove {
 /// The speed of the slower network card. None: an agent does not know that of its host.
 std::optional<std::int64_t> link_mbit(const Host& source, const Host& target);
 
+/// False also if one of the versions is not known. Point releases do not count.
+bool has_older_qemu(const Host& host, const Host& than);
+
 bool can_encrypt(const Host& source, const Host& target);
 /// What one connection of a migration carries at most. Source: libvirt.md §8.
 std::int64_t stream_mbit(const Host& source, const Host& target);
@@ -301,6 +305,7 @@ struct Pool {
   std::map<MigrationId, Migration> migrations;  ///< not ended yet; change with add() and end()
   std::map<VmId, PendingRestore> restores;
   std::optional<Repair> repair;
+  RollingReboot reboot;
   std::map<HostId, CloudNode> cloud;  ///< only for the files cloud_*; all others use Host::limits
   Inventory inventory;
   Inhibitors inhibitors;
@@ -314,6 +319,7 @@ struct Pool {
     archive("cpus", self.cpus)("migrations", self.migrations)("cloud", self.cloud);
     archive("restores", self.restores)("rules", self.rules)("repair", self.repair);
     archive("history", self.history)("speed", self.speed)("deferred", self.deferred);
+    archive("reboot", self.reboot);
     Inventory::fields(archive, self.inventory);
     Inhibitors::fields(archive, self.inhibitors);
   }

@@ -30,11 +30,12 @@ constexpr auto names(CommandKind) {
 }
 
 enum class SleepMode {
-  suspend,  ///< to RAM (ACPI S3)
-  poweroff  ///< a clean shutdown (S5); the wake is a boot
+  suspend,   ///< to RAM (ACPI S3)
+  poweroff,  ///< a clean shutdown (S5); the wake is a boot
+  reboot     ///< only in a command: the host returns by itself
 };
 constexpr auto names(SleepMode) {
-  return std::array{"suspend"sv, "poweroff"sv};
+  return std::array{"suspend"sv, "poweroff"sv, "reboot"sv};
 }
 
 struct AgentCommand {

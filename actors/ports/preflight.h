@@ -123,6 +123,11 @@ struct DefinedDomain {
   }
 };
 
+/// A version of libvirt or QEMU without its last number.
+constexpr std::int64_t release_of(std::int64_t version) {
+  return version / 1'000;
+}
+
 /// What libvirt reports about a host. Version 9.0.0 is 9'000'000.
 struct HostCapabilities {
   std::int64_t libvirt_version = 0, qemu_version = 0;

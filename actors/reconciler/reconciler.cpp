@@ -43,7 +43,7 @@ void Reconciler::route(const auto& input) {
   };
   if constexpr (std::same_as<decltype(input), const input::Leading&>) inhibitions_.load(input);
   offer(guard_, cloud_, hosts_, inhibitions_, migrations_, commands_, discovery_, inspector_,
-        checks_, recorder_, moves_, restorer_, repairs_);
+        checks_, recorder_, moves_, restorer_, repairs_, reboots_);
 }
 
 void Reconciler::route(const input::NewSettings& input) {
@@ -102,6 +102,7 @@ void Reconciler::reconcile(bool changed) {
     vms_.tick();
     recorder_.tick();
     moves_.expire_queue();
+    reboots_.tick();
   }
   if (ticked_ || changed) discovery_.review_operations();
   repairs_.go_on();
@@ -118,6 +119,7 @@ void Reconciler::reconcile(bool changed) {
   if (ticked_) checks_.end_tick();
   guard_.count_unreachable();
   inhibitions_.save();
+  reboots_.save();
 }
 
 void Reconciler::reconcile(Host& host) {

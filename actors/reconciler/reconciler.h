@@ -13,6 +13,7 @@
 #include "actors/reconciler/hosts.h"
 #include "actors/reconciler/inhibitions.h"
 #include "actors/reconciler/moves.h"
+#include "actors/reconciler/reboots.h"
 #include "actors/reconciler/recorder.h"
 #include "actors/reconciler/repairs.h"
 #include "actors/reconciler/reservations.h"
@@ -73,6 +74,7 @@ class Reconciler {
   Hosts hosts_{context_, guard_, vms_, inspector_, migrations_};
   Discovery discovery_{context_, guard_, vms_, inspector_, migrations_};
   Repairs repairs_{context_, {guard_, commands_, inspector_, migrations_, hosts_, discovery_}};
+  Reboots reboots_{context_, guard_, inhibitions_, hosts_};
   TargetChecks checks_{context_, vms_};
   Recorder recorder_{context_};
   Reservations reservations_{context_, migrations_};

@@ -313,6 +313,7 @@ api::Status status_of(Instant now, const Reconciler& reconciler) {
     out.clears_in = waits->clears_in;
   }
   if (pool.repair) out.repair = pool.repair->activity();
+  if (pool.reboot.plan().step != RebootStep::done) out.reboot = pool.reboot.activity();
   out.dry_run = pool.settings.dry_run;
   for (const Host* host : pool.in_order())
     out.hosts.push_back(host_status(now, pool, *host));

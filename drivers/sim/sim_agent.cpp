@@ -86,7 +86,7 @@ void SimAgent::booted() {
 // As tools/debian/hold-autostart.
 void SimAgent::hold_autostart() {
   autostart_.clear();
-  if (state_ == AgentState::down && !model().s3) return;
+  if (std::exchange(reboots_, false) || (state_ == AgentState::down && !model().s3)) return;
   for (const auto& [vm, definition] : shared_.world.hosts()[host_].defined)
     if (shared_.world.vms()[vm].model.autostart) autostart_.insert(vm);
 }
@@ -266,6 +266,11 @@ void SimAgent::act(const actors::agent::GoDown&) {
 }
 
 void SimAgent::act(const actors::agent::Sleep& sleep) {
+  if (sleep.plan.mode == actors::ports::SleepMode::reboot) {
+    end();
+    off_ = reboots_ = true;
+    return shared_.world.reboot(host_);
+  }
   const bool able = model().s3 == (sleep.plan.mode == actors::ports::SleepMode::suspend);
   if (able && !meets(FaultKind::suspend_refused)) {
     if (!model().s3) return power_off(sleep.plan.wake_after);

@@ -100,7 +100,7 @@ class SimAgent {
   actors::BootId boot_;
   int boots_ = 0;
   actors::ports::AgentState state_ = actors::ports::AgentState::up;  ///< as in its last host info
-  bool dead_ = false, off_ = false, was_silent_ = false;
+  bool dead_ = false, off_ = false, reboots_ = false, was_silent_ = false;
   Duration up_before_;  ///< BOOTTIME at the loop's time zero
   actors::agent::CommandValidator validator_;
   actors::agent::SuspendMachine suspend_;

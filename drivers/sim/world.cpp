@@ -362,6 +362,14 @@ void World::suspend(std::size_t host, bool hangs) {
   if (!hangs) finish_shutdown(host);
 }
 
+void World::reboot(std::size_t host) {
+  if (hosts_[host].power != HostPower::awake) return;
+  set_power(host, HostPower::going_down);
+  forget_ends(host);
+  const HostModel& model = hosts_[host].model;
+  set_power_after(model.suspend_takes + model.resume_takes, host, HostPower::awake);
+}
+
 void World::finish_shutdown(std::size_t host) {
   if (hosts_[host].power == HostPower::going_down)
     set_power_after(hosts_[host].model.suspend_takes, host, HostPower::asleep);

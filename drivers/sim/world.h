@@ -184,6 +184,7 @@ class World {
   // What the hardware does. suspend() affects only an awake host, and resume() only a sleeping one.
   void suspend(std::size_t host, bool hangs = false);
   void resume(std::size_t host);
+  void reboot(std::size_t host);
   /// Ends a shutdown that suspend() has begun with `hangs`.
   void finish_shutdown(std::size_t host);
   /// The host loses power, and its VMs are lost. Their definitions stay on its disk.

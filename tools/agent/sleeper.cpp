@@ -206,9 +206,9 @@ void Sleeper::run(std::function<Result()> work, std::function<void(Result)> done
 }
 
 Failure Sleeper::check_now(const actors::agent::SleepPlan& plan) {
-  if (!settings_.wake_device.empty())
+  if (!settings_.wake_device.empty() && plan.mode != SleepMode::reboot)
     if (auto failure = arm_wake_device(settings_.sys, settings_.wake_device)) return failure;
-  if (plan.mode == SleepMode::poweroff) return power_off(settings_, true);
+  if (plan.mode != SleepMode::suspend) return shut_down(settings_, plan.mode, true);
   RtcAlarm alarm{settings_.sys};
   const Failure failure = plan.wake_after ? alarm.set(*plan.wake_after) : std::nullopt;
   alarm.clear();
@@ -223,7 +223,7 @@ Failure Sleeper::power_off_now(const actors::agent::SleepPlan& plan) {
            "nemuri-agent, or see --state-dir";
   RtcAlarm alarm{settings_.sys};
   if (plan.wake_after) (void)alarm.set(*plan.wake_after);
-  Failure failure = power_off(settings_, false);
+  Failure failure = shut_down(settings_, plan.mode, false);
   if (!failure) return std::nullopt;
   alarm.clear();
   unlink(mark.c_str());

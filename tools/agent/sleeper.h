@@ -31,8 +31,9 @@ Failure suspend(const AgentSettings& settings, bool only_check);
 /// True if the host has S3, or the settings have a suspend command.
 bool can_suspend(const AgentSettings& settings);
 
-/// Asks logind, or else the program `poweroff`, for a clean shutdown. Returns when it has begun.
-Failure power_off(const AgentSettings& settings, bool only_check);
+/// Asks logind, or else the program `poweroff`, for a poweroff or a reboot. Returns when it has
+/// begun.
+Failure shut_down(const AgentSettings& settings, actors::ports::SleepMode mode, bool only_check);
 
 /// Blocks while logind puts this host to sleep, perhaps for an earlier agent. A new agent must not
 /// report during this time, or the controller would move VMs to the host.

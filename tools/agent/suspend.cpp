@@ -135,7 +135,9 @@ class Logind {
   LogindAnswer failure(const std::string& member) const;
 
   Failure suspend();
-  Failure power_off() { return call("PowerOff", "b", 0) ? Failure{} : failure("PowerOff").failure; }
+  Failure shut_down(const char* how) {
+    return call(how, "b", 0) ? Failure{} : failure(how).failure;
+  }
   /// True from the request for a sleep or a shutdown until the host is awake again.
   bool is_going_down();
 
@@ -209,7 +211,7 @@ bool Logind::is_going_down() {
 Failure blocked_by(sd_bus_message* inhibitors, SleepMode sleep) {
   const auto blocks = [&](const std::string& kinds) {
     return kinds.find(":sleep:") != kinds.npos ||
-           (sleep == SleepMode::poweroff && kinds.find(":shutdown:") != kinds.npos);
+           (sleep != SleepMode::suspend && kinds.find(":shutdown:") != kinds.npos);
   };
   const char *what = "", *who = "", *why = "", *mode = "";
   std::uint32_t user = 0, process = 0;
@@ -230,7 +232,9 @@ Failure blocked_by(sd_bus_message* inhibitors, SleepMode sleep) {
 LogindAnswer ask_logind(const std::string& bus, SleepMode mode, bool act) {
   Logind logind;
   if (auto failure = logind.open(bus)) return {true, std::move(failure)};
-  const std::string question = mode == SleepMode::suspend ? "CanSuspend" : "CanPowerOff";
+  const char* method =
+      std::array{"Suspend", "PowerOff", "Reboot"}.at(static_cast<std::size_t>(mode));
+  const std::string question = std::string{"Can"} + method;
   const Message answer = logind.call(question.c_str(), "");
   if (!answer) return logind.failure(question);
   const char* said = "";
@@ -244,7 +248,7 @@ LogindAnswer ask_logind(const std::string& bus, SleepMode mode, bool act) {
   if (!inhibitors) return {false, logind.failure("ListInhibitors").failure};
   if (auto failure = blocked_by(inhibitors.get(), mode)) return {false, std::move(failure)};
   if (!act) return {};
-  return {false, mode == SleepMode::suspend ? logind.suspend() : logind.power_off()};
+  return {false, mode == SleepMode::suspend ? logind.suspend() : logind.shut_down(method)};
 }
 
 }  // namespace
@@ -271,10 +275,12 @@ bool can_suspend(const AgentSettings& settings) {
   return !settings.suspend_command.empty() || !why_no_s3(settings.sys + "/power");
 }
 
-Failure power_off(const AgentSettings& settings, bool only_check) {
-  auto answer = ask_logind(settings.bus, SleepMode::poweroff, !only_check);
+Failure shut_down(const AgentSettings& settings, SleepMode mode, bool only_check) {
+  auto answer = ask_logind(settings.bus, mode, !only_check);
   if (!answer.absent) return std::move(answer.failure);
-  return only_check ? std::nullopt : run_command("poweroff", settings.poweroff_command);
+  std::vector<std::string> command = settings.poweroff_command;
+  if (mode == SleepMode::reboot) command.emplace_back("--reboot");
+  return only_check ? std::nullopt : run_command("poweroff", command);
 }
 
 }  // namespace tools::agent

@@ -143,6 +143,24 @@ void add_advice_on_failover(const Loaded& config, std::vector<std::string>& out)
         "\n  fix: check their machines, and the units nemuri-sentinel and nemuri-redis there");
 }
 
+void add_advice_on_versions(PoolSeen& pool) {
+  using actors::ports::HostCapabilities;
+  for (const auto& [program, field] : {std::pair{"QEMU", &HostCapabilities::qemu_version},
+                                       std::pair{"libvirt", &HostCapabilities::libvirt_version}}) {
+    std::int64_t newest = 0;
+    for (const doctor::HostSeen& host : pool.hosts)
+      newest = std::max(newest, host.inspection.capabilities.*field);
+    std::string behind;
+    for (const doctor::HostSeen& host : pool.hosts)
+      if (host.seen() && host.inspection.capabilities.*field < newest)
+        behind += " " + host.host.text;
+    if (!behind.empty())
+      pool.advice.push_back(fmt::format(
+          "{0} is older than {1} on:{2}\n  fix: nemuri reboot{2} -- YOUR-UPGRADE-COMMAND", program,
+          actors::preflight::version_text(newest), behind));
+  }
+}
+
 void add_advice_on_cloud(const Loaded& config, PoolSeen& pool) {
   std::vector<drivers::openstack::PoolHost> hosts;
   hosts.reserve(pool.hosts.size());
@@ -167,6 +185,7 @@ PoolSeen look(const Loaded& config, const doctor::Subjects& subjects, reactor::D
   loop.run();
   out.advice = advice_on_setup(config);
   add_advice_on_security(config, out);
+  add_advice_on_versions(out);
   add_advice_on_failover(config, out.advice);
   add_advice_on_memory(config, out.advice);
   if (config.settings.manager) add_advice_on_cloud(config, out);

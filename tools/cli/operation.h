@@ -35,6 +35,14 @@ struct InhibitOptions {
 /// With a `command`, this returns only if it fails.
 int inhibit(const InhibitOptions& options, const std::vector<std::string>& command);
 
+struct RebootOptions {
+  std::string socket;
+  std::vector<actors::HostId> hosts;
+  bool all = false, resumes = false, cancels = false;
+  std::int64_t timeout_ms = 3'600'000;  ///< of each run of the command
+};
+int reboot(const RebootOptions& options, const std::vector<std::string>& command);
+
 struct RecoverOptions {
   std::string socket;
   api::Recover request{{.wait = true}};

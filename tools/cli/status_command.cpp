@@ -109,6 +109,7 @@ class StatusPrinter {
                             one.phase, one.age ? ", began " + age_text(*one.age) + " ago" : "",
                             one.precopy ? ", " + actors::to_text(*one.precopy) : "", one.last));
     if (status.repair) paragraph("\n`nemuri recover` is at work: " + *status.repair);
+    if (status.reboot) paragraph("\nreboot: " + *status.reboot);
     for (const std::string& one : status.warnings)
       paragraph("\nwarning: " + one);
     for (const api::AlertStatus& one : status.alerts)

@@ -104,6 +104,10 @@ Result<api::Explanation> Requests::serve(const api::Explain& request) const {
   return actors::explanation_of(loop_.now(), controller_.reconciler(), request.name);
 }
 
+Result<api::RebootStatus> Requests::serve(const api::GetReboot& /*request*/) const {
+  return actors::commands::reboot_status(context());
+}
+
 Result<api::Progress> Requests::serve(const api::GetProgress& request) {
   return operations_.progress(context(), request.operation);
 }

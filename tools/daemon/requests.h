@@ -33,6 +33,7 @@ class Requests {
   api::Controllers serve(const api::GetControllers& request) const;
   api::Meters serve(const api::GetMeters& request) const;
   reactor::Result<api::Explanation> serve(const api::Explain& request) const;
+  reactor::Result<api::RebootStatus> serve(const api::GetReboot& request) const;
   reactor::Result<api::Progress> serve(const api::GetProgress& request);
   template <std::derived_from<api::Command> Command>
   reactor::Result<api::Progress> serve(const Command& request);

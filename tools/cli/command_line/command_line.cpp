@@ -123,7 +123,8 @@ int run_words(CLI::App& app, Words words, Words& program, const int& exit_code) 
   if (helps) return print_help(*command, 0);
   if (is_group(*command) && !has_more) return print_help(*command, kBadUsage);
   words.insert(rest, pool.begin(), pool.end());
-  if (command->get_name() == "inhibit") program = take_program(words);
+  if (command->get_name() == "inhibit" || command->get_name() == "reboot")
+    program = take_program(words);
   return parse(app, *command, words, exit_code);
 }
 

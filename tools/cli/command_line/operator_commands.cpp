@@ -165,6 +165,27 @@ void add_maintenance(CLI::App& app, int& exit_code) {
   add_no_wait(command, request, "Do not wait until the hosts are empty");
 }
 
+void add_reboot(CLI::App& app, int& exit_code, const std::vector<std::string>& program) {
+  auto options = std::make_shared<RebootOptions>();
+  CLI::App& command = add_command(
+      app, kHosts, "reboot", "Reboots hosts in turn, while their VMs run on the others",
+      "Examples: nemuri reboot srv2\n"
+      "          nemuri reboot --all -- ./upgrade.sh\n"
+      "nemuri wakes each host, empties it, runs your command with the host's name in NEMURI_HOST, "
+      "reboots it, and checks its storage. It stops at the first host that fails.\n"
+      "Ctrl-C ends only this program. The next host that needs the command then waits.");
+  add_host_names(command, options->hosts, "Names of hosts");
+  command.add_flag("--all", options->all,
+                   "All hosts that serve no storage, and are not in maintenance");
+  command.add_flag("--continue", options->resumes,
+                   "Follow the last reboot again, and retry its host if it has stopped");
+  command.add_flag("--cancel", options->cancels, "Give the last reboot up");
+  as_time(command.add_option("--timeout", options->timeout_ms,
+                             "The longest time for each run of the command; default: 1h"));
+  on_pool(command, exit_code, Needs::controller, options,
+          [&program](const RebootOptions& given) { return cli::reboot(given, program); });
+}
+
 void add_sleep(CLI::App& app, int& exit_code) {
   CLI::App& command = add_command(
       app, kHosts, "sleep", "Puts an empty host to sleep, even if you have just used it",
@@ -295,6 +316,7 @@ void add_operator_commands(CLI::App& app, int& exit_code, const std::vector<std:
   add_migrate(app, exit_code);
   add_recover(app, exit_code);
   add_maintenance(app, exit_code);
+  add_reboot(app, exit_code, program);
   add_sleep(app, exit_code);
   add_wake(app, exit_code);
   add_inhibit(app, exit_code, program);

@@ -40,9 +40,11 @@ def serve(server, tool, home):
             request = connection.recv(64).strip()
             if request == b"suspend":
                 connection.sendall(suspend(tool, home).encode() + b"\n")
-            if request == b"shutdown":
+            if request in (b"shutdown", b"reboot"):
                 connection.sendall(b"ok\n")
                 subprocess.run([tool, "shutdown", os.path.basename(home)], check=False)
+            if request == b"reboot":
+                subprocess.run([tool, "wake", os.path.basename(home)], check=False)
         except OSError as error:
             log(f"{home}: {error}")
 
