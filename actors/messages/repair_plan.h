@@ -81,6 +81,7 @@ struct VmRepair {
   std::vector<RepairStep> steps{};  ///< what nemuri would do
   Kib memory{};                     ///< of the definition that a step uses
   std::string disks_digest{};       ///< of the paths in that definition
+  bool boots() const { return std::ranges::any_of(steps, &RepairStep::boots); }
   static void fields(auto& archive, auto& self) {
     archive("id", self.id)("name", self.name)("why", self.why)("refused", self.refused);
     archive("copies", self.copies)("steps", self.steps)("memory_kib", self.memory);

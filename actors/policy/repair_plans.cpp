@@ -297,6 +297,7 @@ RepairPlan plan_for(const Knowledge& known, Findings& findings) {
     out.acts |= !steps.empty();
     if (!of_host || refused || !steps.empty()) out.vms.push_back(repair_of(one));
   }
+  std::ranges::stable_partition(out.vms, &VmRepair::boots);
   if (of_host) out.host = about_host(findings.life, out);
   return out;
 }

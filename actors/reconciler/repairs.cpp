@@ -36,6 +36,8 @@ RepairFacts Repairs::facts() const {
     (may_come ? out.awaited : out.silent) = id;
   }
   if (!vm) return out;
+  for (const HostId& id : out.awaited ? pool_.repair->hosts() : std::set<HostId>{})
+    if (const Host* host = pool_.find(id); host && host->actor.answers()) out.ready.insert(id);
   const RepairStep& step = vm->steps.front();
   const Migration* migration = pool_.migration_of(vm->id);
   out.vm_is_active = pool_.vms.contains(vm->id);

@@ -85,6 +85,7 @@ RepairOutcome Repair::take(Instant now, const RepairFacts& facts, const reactor:
     return abandon_repair("it has made no progress for " + age_text(kTimeout));
   if (!facts.may_act) return wait(now, "this controller has Redis, and has tried all hosts");
   if (facts.silent) return end_step(now, facts.silent->text + " does not answer");
+  if (facts.awaited && take_other_vm(facts)) return {.progressed = true};
   if (facts.awaited) return wait(now, facts.awaited->text + " is awake");
   phase_ = saved_.checked ? Phase::searching : Phase::calling;
   return {saved_.checked ? RepairAsk::search : RepairAsk::check_plan};
@@ -119,6 +120,16 @@ RepairOutcome Repair::take(Instant now, const RepairFacts& /*facts*/,
   failure_ = call.failure->detail;
   phase_ = Phase::searching;
   return {RepairAsk::search};
+}
+
+bool Repair::take_other_vm(const RepairFacts& facts) {
+  std::vector<VmRepair>& all = saved_.plan.vms;
+  const auto other = std::ranges::find_if(
+      all, [&](const VmRepair& vm) { return facts.ready.contains(vm.steps.front().host); });
+  if (!saved_.checked || other == all.end()) return false;
+  std::rotate(all.begin(), other, other + 1);
+  retried_since_.reset();
+  return true;
 }
 
 RepairOutcome Repair::wait(Instant now, const std::string& for_what) {
@@ -168,6 +179,15 @@ std::set<HostId> Repair::hosts() const {
   for (const VmRepair& vm : vms())
     for (const RepairStep& one : vm.steps)
       out.insert(one.host);
+  return out;
+}
+
+std::set<HostId> Repair::needs_now() const {
+  if (current()) return {step().host};
+  std::set<HostId> out;
+  for (const VmRepair& vm : vms())
+    for (const RepairStep& one : vm.steps)
+      if (std::ranges::count(vm.copies, one.host, &FoundCopy::host) > 0) out.insert(one.host);
   return out;
 }
 

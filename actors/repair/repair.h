@@ -13,6 +13,7 @@ namespace actors {
 struct RepairFacts {
   bool may_act = false;  ///< this controller leads, and has met the hosts that are not dead
   std::optional<HostId> awaited{}, silent{};  ///< among Repair::needs_now()
+  std::set<HostId> ready{};                   ///< the hosts of its steps that answer
   bool vm_is_active = false;  ///< the pool still counts the current VM as running or migrating
   bool step_goes_on = false;  ///< a Start or a Migration works on the current step
 };
@@ -47,7 +48,8 @@ class Repair {
   bool does(RepairAction action, const VmId& vm) const;
   /// The hosts of all steps that are left.
   std::set<HostId> hosts() const;
-  std::set<HostId> needs_now() const { return current() ? std::set{step().host} : hosts(); }
+  /// The host of the current step. Before the check, the hosts that must show their copies.
+  std::set<HostId> needs_now() const;
   /// What it does or waits for, for people.
   std::string activity() const;
   bool consistent() const;
@@ -68,6 +70,7 @@ class Repair {
   RepairOutcome take(reactor::Instant now, const RepairFacts& facts, const input::Searched& found);
   RepairOutcome take(reactor::Instant now, const RepairFacts& facts,
                      const input::RepairCallDone& call);
+  bool take_other_vm(const RepairFacts& facts);
   RepairOutcome wait(reactor::Instant now, const std::string& for_what);
   RepairOutcome retry(reactor::Instant now, const std::string& when);
   RepairOutcome end_step(reactor::Instant now, const std::optional<std::string>& failure);
