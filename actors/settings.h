@@ -116,11 +116,22 @@ constexpr auto names(WakeTestMode) {
   return std::array{"off"sv, "required"sv};
 }
 
+/// What to do about a host that has VMs and does not answer (`host.on_failure`).
+enum class OnFailure {
+  alert,
+  restart,  ///< start its VMs elsewhere, if its BMC says that it is off
+  fence     ///< also switch it off first, if it hangs
+};
+constexpr auto names(OnFailure) {
+  return std::array{"alert"sv, "restart"sv, "fence"sv};
+}
+
 struct PowerSettings {
   Duration idle_before_sleep{0};
   Duration min_awake{0};           ///< least time from a wake to the next sleep
   Duration manual_grace{600'000};  ///< a host stays awake this long after a person used it; 0: off
   Duration unreachable_after{3'000};
+  OnFailure on_failure = OnFailure::alert;
   Duration suspend_timeout{30'000};      ///< this and `wake_timeout` grow for a slow host
   Duration wake_method_timeout{60'000};  ///< time limit for one wake method
   Duration wake_timeout{180'000};        ///< time limit for all methods together
@@ -148,6 +159,7 @@ struct PowerSettings {
     archive("reserve_window_ms", self.reserve_window)("rotate", self.rotate);
     archive("never_sleep", self.never_sleep)("failover_hosts", self.failover_hosts);
     archive("max_sleep_ms", self.max_sleep)("max_cycles", self.max_cycles);
+    archive("on_failure", self.on_failure);
   }
 };
 

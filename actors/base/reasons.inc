@@ -66,8 +66,8 @@ ROW(power_asleep, "no samples, and its power control reports that it is off or a
 ROW(power_came_on, "a person or its own clock has switched it on"),
 ROW(went_off, "is off, but not by nemuri, so it stays off; `nemuri wake` switches it on"),
 ROW(went_off_in_use,
-    "went off while it had {0n VM}, but not by nemuri, so it stays off; check the host, then "
-    "switch it on with `nemuri wake`"),
+    "went off while it had {0n VM}, so it stays off; check the host, then switch it on with "
+    "`nemuri wake`"),
 ROW(confirmed_asleep, "confirmed asleep, {0d} after the command"),
 ROW(presumed_off,
     "counts as off, but its power state cannot be read; check its BMC with `nemuri wake`"),
@@ -76,7 +76,7 @@ ROW(suspend_in_use, "stays awake because it is in use, its agent says: {words}")
 ROW(suspend_not_now, "stays awake for the moment, its agent says: {words}"),
 ROW(suspend_timed_out, "did not fall asleep in time ({0n failure})"),
 ROW(shutdown_timed_out,
-    "its shutdown hangs ({0n failure}); it has no VMs, and nemuri never cuts power; look at its "
+    "its shutdown hangs ({0n failure}); it has no VMs, and nemuri does not cut its power; look at its "
     "console, then reset it"),
 ROW(command_not_sent, "the command to sleep could not be sent: {detail}"),
 ROW(host_needed, "needed by {0n VM}"),
@@ -262,6 +262,13 @@ ROW(repair_step_failed, "FAILED to {detail}"),
 ROW(repair_done, "`nemuri recover` is done"),
 ROW(repair_failed, "`nemuri recover` has failed: {detail}"),
 ROW(resume_asked, "an operator has told nemuri to resume the migration"),
+ROW(host_fenced,
+    "its agent, libvirt and address have been silent for {0d}, so nemuri cuts its power "
+    "(host.on_failure)"),
+ROW(not_fenced, "is silent, but its power stays on: {detail}"),
+ROW(failover_begun, "is off, says its BMC, so nemuri starts {0n VM} elsewhere (host.on_failure)"),
+ROW(no_failover, "its VMs do not start elsewhere yet; see `nemuri recover {about}`: {detail}"),
+ROW(left_behind, "ran on a dead host, and has not started elsewhere: {detail}"),
 ROW(declared_dead,
     "counts as dead, so its VMs may start elsewhere; it stays in maintenance; if it returns, type "
     "`nemuri recover {about}`"),

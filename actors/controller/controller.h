@@ -116,6 +116,8 @@ class Controller final : public ports::HypervisorListener, public ports::StoreLi
   void search(const VmId& vm, std::list<input::Searched>::iterator result, std::size_t next);
   void carry_out(const effect::Inspection& effect);
   void carry_out(const effect::ReadPower& effect);
+  void carry_out(const effect::Ping& effect);
+  void carry_out(const effect::PlanRepair& effect);
   void carry_out(const effect::ReadCloud& effect);
   void carry_out(const effect::Act& effect);
   void carry_out(const effect::SaveDefinition& effect);

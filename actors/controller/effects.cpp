@@ -45,6 +45,7 @@ void Controller::carry(const Effect& effect) {
       [&](const effect::WakeHost& it) {
         ports_.wake.wake(it.host, static_cast<int>(it.method), reporter(it));
       },
+      [&](const effect::PowerOff& it) { ports_.wake.power_off(it.host, reporter(it)); },
       [&](const effect::SaveRecord& it) {
         commit(ports::Writes{{Table::hosts, it.host.text, it.record.to_text(since_1970())}});
       },
@@ -122,6 +123,19 @@ void Controller::carry_out(const effect::ReadPower& effect) {
     put(input::PowerDone{host, value_of(result), detail_of(result)});
   };
   ports_.wake.read(effect.host, done);
+}
+
+void Controller::carry_out(const effect::Ping& effect) {
+  ports_.hypervisor.ping(effect.host, effect.uri, [this, host = effect.host](const auto& result) {
+    put(input::Pinged{host, value_of(result), detail_of(result)});
+  });
+}
+
+void Controller::carry_out(const effect::PlanRepair& effect) {
+  if (!ports_.definitions) return;
+  plan_repair({effect.host}, [this, host = effect.host](const auto& plan, const auto&) {
+    put(input::RepairPlanned{host, plan});
+  });
 }
 
 void Controller::carry_out(const effect::ReadCloud& /*effect*/) {
@@ -225,6 +239,8 @@ void Controller::report(const Effect& effect, const std::optional<input::Failure
     put(input::ActDone{create->host, create->vm, ports::DomainAct::start, failure});
   } else if (const auto* wake = std::get_if<effect::WakeHost>(&effect)) {
     put(input::WakeDone{wake->host, wake->attempt, failure});
+  } else if (const auto* off = std::get_if<effect::PowerOff>(&effect)) {
+    if (failure) put(input::PowerOffFailed{off->host, failure->detail});
   } else if (const auto* cordon = std::get_if<effect::Cordon>(&effect)) {
     put(input::CordonDone{cordon->host, failure});
   } else if (std::holds_alternative<effect::CheckRepair>(effect) ||

@@ -88,6 +88,8 @@ class HostActor {
   bool connected() const { return connection_.state == Connection::State::connected; }
   /// A host counts as awake for some seconds after its libvirt has stopped answering.
   bool answers() const { return connected() && state() == HostState::awake; }
+  /// When its last sample arrived, even one that was ignored.
+  reactor::Instant heard_at() const { return own_sample_at_; }
   std::string libvirt_uri(const Settings& settings) const;
   const HostRecord& record() const { return record_; }
   bool in_maintenance() const { return record_.in_maintenance(); }
@@ -158,6 +160,8 @@ class HostActor {
   void maintain(const HostContext& context, bool on, std::optional<reactor::Instant> until);
   /// Begins a maintenance without an end, so that nemuri does not wake the host.
   void declare_dead(const HostContext& context);
+  /// nemuri cuts its power, so it must not be woken afterwards.
+  void expect_power_off() { note_power(LastPower::switched_off); }
   void ask_wake_test();
   void cancel_wake_test(const HostContext& context, std::string why);
 

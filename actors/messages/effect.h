@@ -104,6 +104,25 @@ struct ReadPower : OfHost {
   static constexpr bool kConsequences = false;
 };
 
+struct Ping {
+  static constexpr auto kKind = "ping"sv;
+  static constexpr bool kConsequences = false;
+  HostId host;
+  std::string uri;  ///< of its libvirt
+  static void fields(auto& archive, auto& self) { archive("host", self.host)("uri", self.uri); }
+};
+
+struct PowerOff : OfHost {
+  static constexpr auto kKind = "power_off"sv;
+  static constexpr bool kConsequences = true;
+};
+
+/// Asks what `nemuri recover` would do about this host.
+struct PlanRepair : OfHost {
+  static constexpr auto kKind = "plan_repair"sv;
+  static constexpr bool kConsequences = false;
+};
+
 /// Reads the VM's definition on the source, and saves it in Redis: before the migration, and again
 /// before a lost VM is restarted. Before the migration, also moves the VM's snapshots to Redis.
 struct SaveDefinition : OfMove {
@@ -265,15 +284,14 @@ struct SendAlert {
 
 namespace actors {
 
-using Effect =
-    std::variant<effect::ReadInfo, effect::Connect, effect::Disconnect, effect::ReadStatus,
-                 effect::Search, effect::Inspection, effect::ReadPower, effect::SaveDefinition,
-                 effect::UpdateMigration, effect::DropDefinition, effect::Migrate,
-                 effect::ResumePostcopy, effect::Act, effect::RestartVm, effect::Create,
-                 effect::SaveRecord, effect::SaveInhibitor, effect::SendCommand, effect::Probe,
-                 effect::WakeHost, effect::SendAlert, effect::RestoreSnapshots, effect::ReadCloud,
-                 effect::Cordon, effect::CheckRepair, effect::RepairCall, effect::SaveRepair,
-                 effect::ReadProgress, effect::SaveReboot>;
+using Effect = std::variant<
+    effect::ReadInfo, effect::Connect, effect::Disconnect, effect::ReadStatus, effect::Search,
+    effect::Inspection, effect::ReadPower, effect::SaveDefinition, effect::UpdateMigration,
+    effect::DropDefinition, effect::Migrate, effect::ResumePostcopy, effect::Act, effect::RestartVm,
+    effect::Create, effect::SaveRecord, effect::SaveInhibitor, effect::SendCommand, effect::Probe,
+    effect::WakeHost, effect::SendAlert, effect::RestoreSnapshots, effect::ReadCloud,
+    effect::Cordon, effect::CheckRepair, effect::RepairCall, effect::SaveRepair,
+    effect::ReadProgress, effect::SaveReboot, effect::Ping, effect::PowerOff, effect::PlanRepair>;
 
 /// The result of a turn.
 struct Turn {

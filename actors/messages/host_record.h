@@ -84,6 +84,10 @@ class HostRecord {
   bool is_dead() const { return dead_.value_or(false); }
   void set_dead(bool dead) { dead_ = dead; }
 
+  /// True if the BMC has said "on" while the host answered in its last boot.
+  bool trusts_bmc() const { return boot_ && bmc_boot_ == boot_; }
+  void trust_bmc(bool trusts) { bmc_boot_ = trusts ? boot_ : std::nullopt; }
+
   /// An operator works on the host: no VM moves there, and nemuri neither wakes nor suspends it.
   void maintain(bool on, std::optional<reactor::Instant> until) {
     maintenance_ = on;
@@ -131,7 +135,7 @@ class HostRecord {
     archive("machine", self.machine_)("boot", self.boot_)("last_power", self.last_power_);
     archive("duties", self.duties_)("sleep_mode", self.mode_)("sleep_took", self.sleep_took_);
     archive("slept_at", self.slept_at_)("alarm_works", self.alarm_works_);
-    archive("probe_vms", self.probe_vms_)("dead", self.dead_);
+    archive("probe_vms", self.probe_vms_)("dead", self.dead_)("bmc_boot", self.bmc_boot_);
   }
 
  private:
@@ -149,7 +153,7 @@ class HostRecord {
   std::optional<LastPower> last_power_;
   std::optional<reactor::Instant> maintenance_until_;
   std::optional<std::string> machine_, duties_;
-  std::optional<BootId> boot_;
+  std::optional<BootId> boot_, bmc_boot_;
   std::optional<ports::SleepMode> mode_;
   std::optional<RecentTimes> sleep_took_;
   std::optional<std::vector<VmId>> probe_vms_;

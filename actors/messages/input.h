@@ -361,6 +361,31 @@ struct PowerDone {
   }
 };
 
+struct Pinged {
+  static constexpr auto kKind = "pinged"sv;
+  HostId host;
+  std::optional<bool> answers;
+  std::string why{};  ///< why `answers` is not known
+  static void fields(auto& archive, auto& self) {
+    archive("host", self.host)("answers", self.answers)("why", self.why);
+  }
+};
+
+struct PowerOffFailed {
+  static constexpr auto kKind = "power_off_failed"sv;
+  HostId host;
+  std::string why;
+  static void fields(auto& archive, auto& self) { archive("host", self.host)("why", self.why); }
+};
+
+/// The result of effect::PlanRepair.
+struct RepairPlanned {
+  static constexpr auto kKind = "repair_planned"sv;
+  HostId host;
+  RepairPlan plan{};
+  static void fields(auto& archive, auto& self) { archive("host", self.host)("plan", self.plan); }
+};
+
 struct CloudRead {
   static constexpr auto kKind = "cloud_read"sv;
   std::vector<ports::CloudHost> changed{};  ///< since the last reading
@@ -494,6 +519,7 @@ using Input =
                  input::Ticked, input::SnapshotsSaved, input::SnapshotsRestored, input::ClockSet,
                  input::Calibrated, input::RepairAsked, input::RepairCallDone, input::CloudRead,
                  input::CordonDone, input::StandbyChanged, input::ProgressRead, input::CancelAsked,
-                 input::HostJoined, input::SamplesUnread, input::RebootAsked>;
+                 input::HostJoined, input::SamplesUnread, input::RebootAsked, input::Pinged,
+                 input::PowerOffFailed, input::RepairPlanned>;
 
 }  // namespace actors

@@ -106,12 +106,14 @@ struct RepairPlan {
 
 /// What the next controller needs to continue a repair.
 struct SavedRepair {
-  RepairPlan plan{};         ///< without the steps and the VMs that are done
-  bool checked = false;      ///< a second look has given the same plan
-  bool failed = false;       ///< a step has failed
-  reactor::Instant until{};  ///< the repair ends if it has made no progress by then
+  RepairPlan plan{};                    ///< without the steps and the VMs that are done
+  bool checked = false;                 ///< a second look has given the same plan
+  bool failed = false;                  ///< a step has failed
+  reactor::Instant until{};             ///< the repair ends if it has made no progress by then
+  std::vector<VmRepair> left_behind{};  ///< the VMs of a dead host that the plan cannot start
   static void fields(auto& archive, auto& self) {
     archive("plan", self.plan)("checked", self.checked)("failed", self.failed)("until", self.until);
+    archive("left_behind", self.left_behind);
   }
 };
 

@@ -186,7 +186,7 @@ void Alerts::take_vm(Instant now, const Change& change) {
   } else if (change.from != change.to || old_cause_is_gone(change)) {
     clear(AlertKind::stranded, change.id, change.reason);
   }
-  if (is_gone && code == lost) raise(AlertKind::lost, change, now, now);
+  if (is_gone && (code == lost || code == left_behind)) raise(AlertKind::lost, change, now, now);
   if (!is_gone) clear(AlertKind::lost, change.id, change.reason);
   if (code == runs_on_both || code == shares_disk) raise(AlertKind::twice, change, now, now);
   if (old_cause_is_gone(change)) clear(AlertKind::twice, change.id, change.reason);

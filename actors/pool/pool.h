@@ -12,6 +12,7 @@
 #include "actors/host/capability_cache.h"
 #include "actors/host/cloud_node.h"
 #include "actors/host/host_actor.h"
+#include "actors/host/host_monitor.h"
 #include "actors/host/rolling_reboot.h"
 #include "actors/inventory/inventory.h"
 #include "actors/migration/migration.h"
@@ -135,6 +136,7 @@ struct Host {
   std::map<VmId, Start> starts;  ///< VMs that are about to start here
   Autostart autostart;
   Readiness readiness;
+  HostMonitor monitor;
   std::optional<SentMemoryPlan> memory_plan;
   reactor::Instant reserve_memory_at{}, relieve_memory_at{};
   std::optional<ports::Watts> metered;  ///< its power, as its meter has shown it
@@ -169,7 +171,7 @@ struct Host {
     archive("queue", self.queue)("autostart", self.autostart)("readiness", self.readiness);
     archive("metered", self.metered)("in_repair", self.in_repair)("memory_plan", self.memory_plan);
     archive("reserve_memory_at", self.reserve_memory_at);
-    archive("relieve_memory_at", self.relieve_memory_at);
+    archive("relieve_memory_at", self.relieve_memory_at)("monitor", self.monitor);
   }
 };
 

@@ -1,4 +1,5 @@
 // Wakes hosts out-of-band (AMT, IPMI, Redfish, WOL, a command), and reads their power state.
+// It can also cut the power of a host that hangs.
 //
 // This port cannot suspend a host. That is a command to the host's agent
 // (actors/ports/agent_commands.h), which checks its VMs once more. In every implementation
@@ -26,6 +27,10 @@ class HostWake {
   /// A too large index selects the last one. Success means that the request was sent, not that the
   /// host is awake: WOL has no reply. Errors: refused, unreachable, outcome_unknown.
   virtual void wake(const HostId& host, int method, Done<reactor::Unit> done) = 0;
+
+  /// Cuts the host's power at once, so its VMs end. Only a later read() shows whether that has
+  /// worked. Errors: refused (also if the host has no BMC), unreachable, outcome_unknown.
+  virtual void power_off(const HostId& host, Done<reactor::Unit> done) = 0;
 
   /// Reads the power state. Only the agent's info proves that a host is awake; `on` does not.
   /// Errors: refused (no method of this host can read it), unreachable, malformed.

@@ -83,6 +83,10 @@ class Hypervisor : public Migrator {
   /// Ends the connection (a host is about to sleep). No disconnected() follows.
   virtual void close(const HostId& host) = 0;
 
+  /// True if the machine at the address of this URI answers at all, if only by a refusal. Errors:
+  /// refused (the URI has no TCP address).
+  virtual void ping(const HostId& host, const std::string& uri, Done<bool> done) = 0;
+
   /// Reads a domain's state. A missing domain is no error, but `absent`. Errors:
   /// unreachable.
   virtual void look_up(const HostId& host, const VmId& vm, Done<DomainStatus> done) = 0;

@@ -43,7 +43,7 @@ void Reconciler::route(const auto& input) {
   };
   if constexpr (std::same_as<decltype(input), const input::Leading&>) inhibitions_.load(input);
   offer(guard_, cloud_, hosts_, inhibitions_, migrations_, commands_, discovery_, inspector_,
-        checks_, recorder_, moves_, restorer_, repairs_, reboots_);
+        checks_, recorder_, moves_, restorer_, repairs_, failures_, reboots_);
 }
 
 void Reconciler::route(const input::NewSettings& input) {
@@ -126,6 +126,7 @@ void Reconciler::reconcile(Host& host) {
   if (leads()) checks_.check_after_boot(host);
   if (leads()) checks_.recheck(host);
   hosts_.reconcile(host);
+  failures_.reconcile(host);
   alerts_.watch(context_.now, host, leads());
   cloud_.reconcile(host);
   if (leads() && guard_.synced()) commands_.autostart(host);

@@ -10,6 +10,7 @@
 #include "actors/pool/alerts.h"
 #include "actors/reconciler/cloud_nodes.h"
 #include "actors/reconciler/discovery.h"
+#include "actors/reconciler/host_failures.h"
 #include "actors/reconciler/hosts.h"
 #include "actors/reconciler/inhibitions.h"
 #include "actors/reconciler/moves.h"
@@ -74,6 +75,7 @@ class Reconciler {
   Hosts hosts_{context_, guard_, vms_, inspector_, migrations_};
   Discovery discovery_{context_, guard_, vms_, inspector_, migrations_};
   Repairs repairs_{context_, {guard_, commands_, inspector_, migrations_, hosts_, discovery_}};
+  HostFailures failures_{context_, guard_, repairs_};
   Reboots reboots_{context_, guard_, inhibitions_, hosts_};
   TargetChecks checks_{context_, vms_};
   Recorder recorder_{context_};

@@ -56,6 +56,12 @@ void Repairs::tell(const RepairEvent& event) {
   if (outcome.line && vm) {
     const RepairStep& step = vm->steps.front();
     context_.report(vm->id, step.host, *outcome.line, vm->name);
+    if (outcome.line->code == ReasonCode::repair_step_failed && vm->boots() &&
+        pool_.repair->saved().plan.declares_dead)
+      context_.report(
+          vm->id, step.host,
+          {.code = ReasonCode::left_behind, .detail = "type `nemuri recover " + vm->name + "`"},
+          vm->name);
     if (outcome.line->code == ReasonCode::repair_step_done && step.action == RepairAction::define)
       choose_definition(vm->id, step.host);
   }
@@ -76,7 +82,11 @@ void Repairs::carry_out(RepairOutcome::Ask ask) {
     case declare_dead: {
       const HostId host = pool_.repair->saved().plan.question.host.value_or(HostId{});
       parts_.hosts.declare_dead(host);
-      return parts_.discovery.forget_copies_if_dead(host);
+      parts_.discovery.forget_copies_if_dead(host);
+      for (const VmRepair& left : pool_.repair->saved().left_behind)
+        context_.report(left.id, host, {.code = ReasonCode::left_behind, .detail = left.why},
+                        left.name);
+      return;
     }
     case search: {
       effect::Search all{std::nullopt, vm->id, {}};

@@ -62,6 +62,8 @@ RepairOutcome abandon_repair(std::string why) {
 }  // namespace
 
 Repair::Repair(SavedRepair saved) : saved_(std::move(saved)) {
+  for (const VmRepair& vm : vms())
+    if (vm.refused && saved_.plan.declares_dead) saved_.left_behind.push_back(vm);
   std::erase_if(saved_.plan.vms, [](const VmRepair& vm) { return vm.steps.empty(); });
 }
 

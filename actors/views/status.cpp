@@ -219,6 +219,12 @@ std::vector<std::string> warnings_of(const Pool& pool) {
     out.push_back(to_text({.code = ReasonCode::rule_without_vm, .detail = names}));
   for (const Host* host : pool.in_order()) {
     const auto& info = host->actor.info();
+    std::string why = why_no_failover(pool, *host);
+    if (why.empty() && host->actor.answers() && !host->actor.record().trusts_bmc() &&
+        !pool.settings.dry_run)
+      why = "its BMC has not said yet that it is on";
+    if (pool.settings.power.on_failure != OnFailure::alert && !why.empty())
+      out.push_back("host.on_failure does not cover " + host->name().text + ": " + why);
     if (host->actor.may_sleep() && host->actor.record().sleeps() == 0 && info && info->facts &&
         !info->facts->services.empty())
       out.push_back(host->name().text + ": " + what_sleep_stops(*info->facts));

@@ -90,7 +90,9 @@ void HostConnections::connect(const HostId& host) {
   const auto endpoint = endpoint_of(link.uri);
   if (!endpoint) return look(host, link.attempt);
   reach_.ask(host.text, *endpoint, settings_.call_timeout,
-             [this, host, attempt = link.attempt](bool silent) { reached(host, attempt, silent); });
+             [this, host, attempt = link.attempt](Echo echo) {
+               reached(host, attempt, echo == Echo::timeout);
+             });
 }
 
 void HostConnections::reached(const HostId& host, Owner attempt, bool silent) {

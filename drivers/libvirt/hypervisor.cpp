@@ -67,6 +67,7 @@ Hypervisor::Hypervisor(reactor::Loop& loop, const LibvirtSettings& settings,
       listener_(listener),
       events_(loop),
       scope_(loop),
+      reach_(loop),
       peers_(loop, scope_, events_, settings_, last_owner_, connection_events()),
       lane_(scope_, settings_, [this](Owner owner) { events_.cut(owner); }),
       migrate_pool_(scope_, kMaxMigrationCalls, 0) {}
@@ -132,6 +133,15 @@ void Hypervisor::call_start(const HostId& host, std::function<Result<Unit>(const
   if (!begun) return fail({Errc::unreachable, "starting a VM: too many calls to libvirt hang"});
   scope_.after(settings_.call_timeout, [this, id] { events_.cut_if_connecting(id); });
   scope_.after(kStartTimeouts * settings_.call_timeout, [this, id] { events_.cut(id); });
+}
+
+void Hypervisor::ping(const HostId& host, const std::string& uri, Done<bool> done) {
+  const auto endpoint = endpoint_of(uri);
+  if (!endpoint)
+    return scope_.post(
+        [done] { done(Error{Errc::refused, "its libvirt_uri has no TCP address"}); });
+  reach_.ask(host.text, *endpoint, std::chrono::seconds{10},
+             [done](Echo echo) { done(echo == Echo::answer); });
 }
 
 void Hypervisor::look_up(const HostId& host, const VmId& vm, Done<DomainStatus> done) {

@@ -39,6 +39,8 @@ class Hypervisor final : public actors::ports::Hypervisor {
 
   void open(const actors::HostId& host, const std::string& uri) override;
   void close(const actors::HostId& host) override;
+  void ping(const actors::HostId& host, const std::string& uri,
+            actors::ports::Done<bool> done) override;
   void look_up(const actors::HostId& host, const actors::VmId& vm,
                actors::ports::Done<actors::ports::DomainStatus> done) override;
   void read_progress(const actors::HostId& source, const actors::VmId& vm,
@@ -114,6 +116,7 @@ class Hypervisor final : public actors::ports::Hypervisor {
   std::map<actors::VmId, std::shared_ptr<OwnJob>> jobs_;
   std::map<actors::HostId, EventReader> readers_;
   std::set<std::pair<actors::HostId, actors::VmId>> awaited_removals_;
+  Reach reach_;
   HostConnections peers_;
   ControlQueue lane_;
   reactor::ThreadPool migrate_pool_;

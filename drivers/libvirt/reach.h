@@ -21,6 +21,12 @@ using net::Endpoint;
 using net::endpoint_of;
 using net::is_ssh;
 
+enum class Echo {
+  answer,   ///< also a refusal, and any fault of this machine
+  no_host,  ///< nobody on the LAN has the address, or a router says so
+  timeout
+};
+
 class Reach {
  public:
   explicit Reach(reactor::Loop& loop) : loop_(loop) {}
@@ -29,18 +35,18 @@ class Reach {
   Reach(const Reach&) = delete;
   Reach& operator=(const Reach&) = delete;
 
-  /// Tries a TCP connection to the endpoint's first address. Calls `done(true)` if nothing answers
-  /// within `limit`, else `done(false)`: once, on the loop, never from inside this call. All DNS
+  /// Tries a TCP connection to the endpoint's first address. Calls `done` within `limit`:
+  /// once, on the loop, never from inside this call. All DNS
   /// lookups share two threads. So each `asker` gets one lookup at a time. A call that needs a
   /// second lookup reports that nothing answers.
   void ask(const std::string& asker, const Endpoint& endpoint, reactor::Duration limit,
-           std::function<void(bool)> done);
+           std::function<void(Echo)> done);
 
  private:
   struct Question;
   static void connect(Question& question, const std::string& address);
-  static void answer_after(reactor::Duration time, Question& question, bool silent);
-  static void answer(Question& question, bool silent);
+  static void answer_after(reactor::Duration time, Question& question, Echo echo);
+  static void answer(Question& question, Echo echo);
 
   reactor::Loop& loop_;
   std::map<std::string, reactor::Resolver> resolvers_;  ///< by asker

@@ -125,6 +125,14 @@ void IpmiDriver::wake(Done<Unit> done) {
   });
 }
 
+void IpmiDriver::power_off(Done<Unit> done) {
+  const auto chassis_power_down = {0x00, 0x02, 0x00};
+  request(chassis_power_down, Errc::outcome_unknown, [this, done](const Result<Reply>& reply) {
+    if (!reply.ok()) return done(reply.error());
+    reply.value().code == 0 ? done(Unit{}) : done(refusal(reply.value()));
+  });
+}
+
 void IpmiDriver::read(Done<Power> done) {
   const auto get_acpi_power_state = {0x06, 0x07};
   request(get_acpi_power_state, Errc::unreachable, [this, done](const Result<Reply>& reply) {

@@ -32,6 +32,8 @@ class IpmiDriver final : public PowerDriver {
       : loop_(loop), settings_(std::move(settings)), children_(loop) {}
 
   void wake(Done<reactor::Unit> done) override;
+  bool powers_off() const override { return true; }
+  void power_off(Done<reactor::Unit> done) override;
   bool reads() const override { return true; }
   /// Needs two requests if the BMC does not know its ACPI power state. Each has the full timeout.
   void read(Done<Power> done) override;

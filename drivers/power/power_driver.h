@@ -6,8 +6,7 @@
 // `done` never runs. Waker makes one call at a time on a driver, and neither calls nor destroys it
 // from inside its own `done`.
 //
-// NO DRIVER CAN SWITCH OFF OR RESET A HOST: a sleeping host would lose its memory. This interface
-// has no such request, and no driver has the code for it.
+// Only power_off() may switch a host off. A wake must never do that, or reset the host.
 #pragma once
 
 #include "actors/base/units.h"
@@ -34,6 +33,13 @@ class PowerDriver {
   /// Errors: refused (the text says what to do), unreachable (no answer, nothing was done),
   /// outcome_unknown (no answer, but it may have been done).
   virtual void wake(Done<reactor::Unit> done) = 0;
+
+  virtual bool powers_off() const { return false; }
+  /// Call this only if powers_off() is true. Errors: as wake().
+  virtual void power_off(
+      Done<reactor::Unit> /*done*/) {  // NOLINT(performance-unnecessary-value-param)
+    INVARIANT(false);
+  }
 
   /// True if this driver can read the power state.
   virtual bool reads() const { return false; }

@@ -191,6 +191,7 @@ std::string reset_body(Request request) {
   switch (request) {
     case Request::on: return R"({"ResetType":"On"})";
     case Request::push_power_button: return R"({"ResetType":"PushPowerButton"})";
+    case Request::force_off: return R"({"ResetType":"ForceOff"})";
   }
   INVARIANT(false);
 }

@@ -1,4 +1,4 @@
-// Reads what Redfish reports about a host, and writes the only two requests that nemuri sends.
+// Reads what Redfish reports about a host, and writes the requests that nemuri sends.
 // Source: DSP0266 (protocol), ComputerSystem and Resource schemas; docs/power.md, "Redfish".
 #pragma once
 
@@ -14,8 +14,8 @@
 
 namespace drivers::power::redfish {
 
-/// The only ResetTypes that nemuri can send. All others could cost the host its memory.
-enum class Request { on, push_power_button };
+/// The only ResetTypes that nemuri can send. A wake uses one of the first two.
+enum class Request { on, push_power_button, force_off };
 
 /// The paths that the service root links to. If a link is missing, the path is the usual one.
 struct Root {

@@ -179,6 +179,18 @@ Result<Unit> RedfishDriver::wake_host(const Stop& stop) {
   return PowerOn{bmc, system.target, request.value(), settings_.limit}.run(stop);
 }
 
+Result<Unit> RedfishDriver::force_off(const Stop& stop) {
+  http::Client http{stop};
+  RedfishClient bmc{settings_, http, stop};
+  const auto system = log_in_and_look(bmc);
+  if (!system.ok()) return system.error();
+  if (system.value().target.empty())
+    return Error{Errc::refused, "it offers no ComputerSystem.Reset"};
+  const auto fault = fault_of(bmc.ask(Method::post, system.value().target,
+                                      redfish::reset_body(redfish::Request::force_off)));
+  return fault ? Result<Unit>{*fault} : Unit{};
+}
+
 Result<Power> RedfishDriver::read_power(const Stop& stop) {
   http::Client http{stop};
   RedfishClient bmc{settings_, http, stop};
@@ -209,6 +221,13 @@ void RedfishDriver::wake(Done<Unit> done) {
     Error error = named(woken.error());
     if (error.code == Errc::malformed) error.code = Errc::refused;
     return error;
+  });
+}
+
+void RedfishDriver::power_off(Done<Unit> done) {
+  call_.run(woken_, std::move(done), [this](const Stop& stop) {
+    const auto sent = force_off(stop);
+    return sent.ok() ? sent : named(sent.error());
   });
 }
 

@@ -13,6 +13,8 @@ class RedfishDriver final : public PowerDriver {
       : settings_(std::move(settings)), call_(loop) {}
 
   void wake(Done<reactor::Unit> done) override;
+  bool powers_off() const override { return true; }
+  void power_off(Done<reactor::Unit> done) override;
   bool reads() const override { return true; }
   void read(Done<Power> done) override;
   bool measures() const override { return true; }
@@ -21,6 +23,7 @@ class RedfishDriver final : public PowerDriver {
  private:
   reactor::Result<redfish::System> log_in_and_look(RedfishClient& bmc);
   reactor::Result<reactor::Unit> wake_host(const Stop& stop);
+  reactor::Result<reactor::Unit> force_off(const Stop& stop);
   reactor::Result<Power> read_power(const Stop& stop);
   reactor::Result<Milliwatts> read_watts(const Stop& stop);
   reactor::Error named(const reactor::Error& error) const;

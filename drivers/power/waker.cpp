@@ -55,6 +55,15 @@ void Waker::wake(const HostId& host, int driver, Done<Unit> done) {
   enqueue(wakes_, *ways[place], std::move(done), &PowerDriver::wake);
 }
 
+void Waker::power_off(const HostId& host, Done<Unit> done) {
+  if (const auto found = hosts_.find(host); found != hosts_.end())
+    for (Slot* slot : found->second.wake)
+      if (slot->driver->powers_off())
+        return enqueue(wakes_, *slot, std::move(done), &PowerDriver::power_off);
+  fail(std::move(done), Errc::refused,
+       "host " + host.text + " has neither `ipmi` nor `redfish` in its `wake`");
+}
+
 void Waker::read(const HostId& host, Done<Power> done) {
   const auto found = hosts_.find(host);
   if (found == hosts_.end() || found->second.reader == nullptr)

@@ -33,6 +33,7 @@ class Waker final : public actors::ports::HostWake {
 
   /// See ports::HostWake. Also fails with `unreachable` if kMaxWaiting operations already wait.
   void wake(const actors::HostId& host, int driver, Done<reactor::Unit> done) override;
+  void power_off(const actors::HostId& host, Done<reactor::Unit> done) override;
   void read(const actors::HostId& host, Done<Power> done) override;
 
  private:

@@ -4,6 +4,13 @@
 
 namespace drivers::sim {
 
+namespace {
+
+constexpr std::array kPowerLosses{FaultKind::host_crash, FaultKind::switched_off,
+                                  FaultKind::host_dead};
+
+}  // namespace
+
 Models::Models(reactor::Scheduler& loop, const Scenario& scenario, Duration wall,
                AgentOutlet* outlet)
     : loop_(loop),
@@ -13,7 +20,8 @@ Models::Models(reactor::Scheduler& loop, const Scenario& scenario, Duration wall
       hands_(loop, world_, migrator_, faults_, scenario.deeds),
       stream_(loop, faults_, wall),
       hypervisor_(loop, world_, migrator_, faults_),
-      wake_(loop, world_, faults_),
+      wake_(loop, world_, faults_,
+            [this](const HostId& host) { fail(FaultKind::host_dead, host, {}); }),
       agents_({loop, world_, migrator_, outlet ? *outlet : stream_, faults_, wall}, stream_),
       meter_(loop, world_, scenario.switches) {}
 
@@ -48,7 +56,7 @@ void Models::mend(FaultKind kind, const HostId& host) {
 void Models::begins(const Fault& fault) {
   const std::size_t host = world_.find(fault.host).value_or(0);
   if (fault.kind == FaultKind::switched_off) agents_.stop(host);
-  if (fault.kind == FaultKind::host_crash || fault.kind == FaultKind::switched_off) {
+  if (std::ranges::count(kPowerLosses, fault.kind) > 0) {
     world_.crash(host);
     migrator_.host_died(host);
   }
@@ -79,10 +87,10 @@ void Models::ends(const Fault& fault) {
   if (fault.kind == FaultKind::controller_killed) start_controller_();
   if (fault.kind == FaultKind::redis_emptied) stream_.empty();
   if (fault.kind == FaultKind::shutdown_hangs) world_.finish_shutdown(*world_.find(fault.host));
-  if (fault.kind == FaultKind::host_crash || fault.kind == FaultKind::switched_off) {
+  if (std::ranges::count(kPowerLosses, fault.kind) > 0) {
     const std::size_t host = *world_.find(fault.host);
-    if (faults_.now(FaultKind::host_crash, fault.host) ||
-        faults_.now(FaultKind::switched_off, fault.host))
+    if (std::ranges::any_of(kPowerLosses,
+                            [&](FaultKind kind) { return faults_.now(kind, fault.host); }))
       return;
     world_.boot(host);
     hypervisor_.reset(host);

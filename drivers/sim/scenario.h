@@ -161,7 +161,10 @@ enum class FaultKind {
   lease_lost,         ///< the controller is cut off from Redis; a standby takes over after 5 s
   shutdown_hangs,     ///< a shutdown of the host does not end before the fault does
   switched_off,       ///< a person shuts the host down, and switches it on when the fault ends
-  qemu_upgraded       ///< the host's VMs still run the QEMU from before an upgrade
+  qemu_upgraded,      ///< the host's VMs still run the QEMU from before an upgrade
+  host_dead,          ///< as host_crash, but its BMC says "off"
+  address_silent,     ///< the host's address does not answer a ping
+  bmc_stale           ///< the host's BMC always says "off"
 };
 constexpr auto names(FaultKind) {
   using namespace std::string_view_literals;
@@ -174,7 +177,7 @@ constexpr auto names(FaultKind) {
       "half_open"sv,         "half_told"sv,         "libvirtd_killed"sv,   "guest_off"sv,
       "host_crash"sv,        "storage_lost"sv,      "redis_gone"sv,        "redis_emptied"sv,
       "controller_killed"sv, "lease_lost"sv,        "shutdown_hangs"sv,    "switched_off"sv,
-      "qemu_upgraded"sv};
+      "qemu_upgraded"sv,     "host_dead"sv,         "address_silent"sv,    "bmc_stale"sv};
 }
 
 struct Fault {
@@ -264,6 +267,8 @@ struct Scenario {
   std::vector<Fault> faults;
   std::vector<ManualAction> deeds;  ///< virsh commands of people and tools, not of nemuri
   Duration recover_until{};         ///< until then, a careless operator types `nemuri recover`
+  Duration reboot_until{};          ///< until then, an operator types `nemuri reboot`
+  Duration operator_until{};        ///< then the operator switches hosts on, and ends maintenances
   /// False: hosts have endless swap space, at no cost. Scenario files always have true.
   bool oom_killer = false;
   Baseline baseline = Baseline::same_hosts;

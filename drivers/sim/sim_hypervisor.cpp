@@ -109,6 +109,14 @@ void SimHypervisor::close(const HostId& host) {
   delayed_.erase(*place);
 }
 
+void SimHypervisor::ping(const HostId& host, const std::string& /*uri*/,
+                         actors::ports::Done<bool> done) {
+  const bool answers = world_.hosts()[world_.find(host).value()].power == HostPower::awake &&
+                       !faults_.now(FaultKind::address_silent, host);
+  loop_.after(answers ? kConnects : kKeepaliveGivesUp,
+              [answers, done = std::move(done)] { done(answers); });
+}
+
 void SimHypervisor::connect(std::size_t host) {
   loop_.after(kConnects, [this, host] {
     if (!wanted_.contains(host) || !answers(host) || !connected_.insert(host).second) return;

@@ -36,6 +36,7 @@ class SimHypervisor final : public actors::ports::Hypervisor, private WorldListe
 
   void open(const HostId& host, const std::string& uri) override;
   void close(const HostId& host) override;
+  void ping(const HostId& host, const std::string& uri, actors::ports::Done<bool> done) override;
   void look_up(const HostId& host, const VmId& vm,
                actors::ports::Done<actors::ports::DomainStatus> done) override;
   void read_progress(const HostId& source, const VmId& vm,

@@ -25,6 +25,13 @@ void SimWake::wake(const HostId& host, int /*method*/, Done<Unit> done) {
   loop_.after(kBmcAnswers, [done = std::move(done)] { done(Unit{}); });
 }
 
+void SimWake::power_off(const HostId& host, Done<Unit> done) {
+  loop_.after(kBmcAnswers, [this, host, done = std::move(done)] {
+    cut_power_(host);
+    done(Unit{});
+  });
+}
+
 void SimWake::read(const HostId& host, Done<Power> done) {
   loop_.after(kBmcAnswers, [this, host, done = std::move(done)] {
     const auto place = world_.find(host);
@@ -32,7 +39,9 @@ void SimWake::read(const HostId& host, Done<Power> done) {
     const Host& there = world_.hosts()[*place];
     if (!there.model.s3 && !there.model.plan.reads_power)
       return done(reactor::Error{reactor::Errc::refused, "it has no BMC"});
-    if (faults_.now(FaultKind::switched_off, host)) return done(Power::off);
+    for (const FaultKind off :
+         {FaultKind::switched_off, FaultKind::host_dead, FaultKind::bmc_stale})
+      if (faults_.now(off, host)) return done(Power::off);
     if (there.power != HostPower::asleep) return done(Power::on);
     done(there.model.s3 ? Power::asleep : Power::off);
   });

@@ -23,18 +23,16 @@ struct ChaosOutcome {
   std::vector<std::string> broken;     ///< violations of design.md §8, as "SECONDS what: who"
   std::vector<std::string> unsettled;  ///< what is still wrong at the end
   std::uint64_t journal_hash = 0;
-  std::int64_t faults = 0, repair_steps = 0, migrations = 0, suspends = 0, lost = 0;
+  std::int64_t faults = 0, migrations = 0, suspends = 0, lost = 0;
+  std::map<actors::ReasonCode, std::int64_t> said;
 };
 
-/// `recovers`: false for the seeds that showed their fault without `nemuri recover`.
-ChaosOutcome run_chaos(ChaosSeed seed, bool recovers = false) {
-  Scenario scenario = chaos_scenario(seed);
-  if (!recovers) scenario.recover_until = {};
+/// `with_operations`: false for the seeds that showed their fault without them.
+ChaosOutcome run_chaos(ChaosSeed seed, bool with_operations = false) {
+  const Scenario scenario = chaos_scenario({seed.seed, seed.rate, with_operations});
   ChaosOutcome out;
-  Simulation run{scenario, {.changed = [&](const actors::Change& line) {
-                   out.repair_steps +=
-                       line.reason.code == actors::ReasonCode::repair_step_done ? 1 : 0;
-                 }}};
+  Simulation run{scenario,
+                 {.changed = [&](const actors::Change& line) { ++out.said[line.reason.code]; }}};
   reactor::Fingerprint hash;
   run.models().store().read_by([&](const actors::StreamId& id, const auto& entry) {
     hash.add(id.text);
@@ -66,14 +64,16 @@ std::string joined(const std::vector<std::string>& lines) {
 }
 
 TEST_CASE("chaos: 300 seeds: nothing broken, all settled") {
-  std::int64_t repair_steps = 0, migrations = 0, suspends = 0, lost = 0;
+  std::int64_t migrations = 0, suspends = 0, lost = 0;
+  std::map<actors::ReasonCode, std::int64_t> said;
   for (std::int64_t number = 1; number <= kSeeds; ++number) {
     const ChaosSeed seed{number, kRate};
     INFO("to repeat it: " << chaos_command(seed));
     const ChaosOutcome outcome = run_chaos(seed, true);
     CHECK(joined(outcome.broken) == "");
     CHECK(joined(outcome.unsettled) == "");
-    repair_steps += outcome.repair_steps;
+    for (const auto& [code, times] : outcome.said)
+      said[code] += times;
     migrations += outcome.migrations;
     suspends += outcome.suspends;
     lost += outcome.lost;
@@ -81,7 +81,11 @@ TEST_CASE("chaos: 300 seeds: nothing broken, all settled") {
   CHECK(migrations > kSeeds);  // else it was no test
   CHECK(suspends > kSeeds);
   CHECK(lost > 0);
-  CHECK(repair_steps > kSeeds / 10);
+  using enum actors::ReasonCode;
+  CHECK(said[repair_step_done] > kSeeds / 10);
+  CHECK(said[reboot_passed] > kSeeds / 10);
+  CHECK(said[failover_begun] > 1);
+  CHECK(said[host_fenced] > 1);
 }
 
 TEST_CASE("chaos: a misnamed agent reports under the name of a host that is off: it still wakes") {
@@ -226,7 +230,7 @@ TEST_CASE("chaos: on the paper's simple scenario: nothing broken, all settled") 
 TEST_CASE("chaos: every kind of fault is drawn, and all that people do") {
   std::set<FaultKind> drawn;
   std::set<ManualActionKind> done;
-  for (std::int64_t number = 1; number <= 20; ++number) {
+  for (std::int64_t number = 1; number <= 40; ++number) {
     const Scenario scenario = chaos_scenario({number, kRate});
     for (const Fault& fault : scenario.faults)
       drawn.insert(fault.kind);

@@ -184,10 +184,11 @@ void Examination::knock(HostSeen& host) {
   for (const std::int64_t port : std::set{facts.first_port, facts.last_port}) {
     ++waiting_;
     const drivers::libvirt::Endpoint to{address, std::to_string(port)};
-    reach_.ask(host.host.text + ":" + to.port, to, limit_, [this, &host, port](bool silent) {
-      if (silent) host.silent_port = port;
-      answered();
-    });
+    reach_.ask(host.host.text + ":" + to.port, to, limit_,
+               [this, &host, port](drivers::libvirt::Echo echo) {
+                 if (echo == drivers::libvirt::Echo::timeout) host.silent_port = port;
+                 answered();
+               });
   }
 }
 

@@ -140,7 +140,12 @@ actors::api::Recover draw_recover(Random& random, const World& world, const acto
     if (vm.lost || vm.on.size() != 1 || vm.defined_on != std::set{vm.on[0]})
       names.push_back(vm.id.text());
   actors::api::Recover out{{}, random.pick(names), {.host_is_off = random.chance(500)}};
-  if (pool.hosts.contains({out.name})) return out;
+  if (const auto host = world.find(actors::HostId{out.name})) {
+    const Host& there = world.hosts()[*host];
+    out.options.host_is_off &=
+        there.power == HostPower::off || there.model.s3 || there.model.plan.reads_power;
+    return out;
+  }
   if (random.chance(300)) out.options.keep = any_host();
   if (random.chance(300)) out.options.on = any_host();
   out.options.give_up = random.chance(300);

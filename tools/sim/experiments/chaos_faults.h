@@ -29,7 +29,8 @@ std::vector<sim::ManualAction> draw_deeds(reactor::Random random, std::int64_t r
                                           const sim::Scenario& scenario, reactor::Duration calm);
 
 /// What a careless operator types. The name is mostly that of a VM or host in trouble. The options
-/// are random, so most of their claims are wrong.
+/// are random, so most of their claims are wrong. But no host that runs is said to be off unless
+/// a BMC can contradict that.
 actors::api::Recover draw_recover(reactor::Random& random, const sim::World& world,
                                   const actors::Pool& pool);
 

@@ -162,6 +162,28 @@ void use_servers(Random random, bool with_faults, Scenario& out) {
   }
 }
 
+// Hosts die, hang or are cut off for longer than nemuri waits. Some BMCs always say "off".
+void fail_hosts(Random random, Scenario& out) {
+  using enum FaultKind;
+  if (std::ranges::all_of(out.hosts, &HostModel::s3)) use_servers(random.branch(0), false, out);
+  out.settings.power.on_failure =
+      random.chance(400) ? actors::OnFailure::restart : actors::OnFailure::fence;
+  const Duration first = ms(random, 5'000, 60'000);
+  const bool cuts_most = random.chance(200);
+  for (const HostModel& host : out.hosts) {
+    if (!random.chance(cuts_most ? 800 : host.asleep ? 0 : 300)) continue;
+    const std::int64_t how = cuts_most ? 2 : random.between(0, 3);
+    const Duration at = cuts_most ? first : first + ms(random, 0, 30'000);
+    const auto kinds = how == 0 ? std::vector{host_dead}
+                       : how == 1
+                           ? std::vector{host_crash}
+                           : std::vector{link_lost, agent_silent, migration_cut, address_silent};
+    for (const FaultKind kind : kinds)
+      out.faults.push_back({kind, host.plan.name, at, kCalm});
+    if (how == 3 && !host.s3) out.faults.push_back({bmc_stale, host.plan.name, {}, kCalm});
+  }
+}
+
 // These guests write faster than some links carry. A plain precopy, as that of the paper or of a
 // VM's owner, would not end with them.
 void write_heavily(Random random, Scenario& out) {
@@ -283,8 +305,14 @@ Scenario chaos_scenario(ChaosSeed seed) {
   out.deeds = draw_deeds(random.branch(6), seed.rate / 4, out, kCalm);
   write_heavily(random.branch(12), out);
   if (seed.seed % 4 == 3) use_servers(random.branch(9), seed.rate > 0, out);
-  if (seed.seed % 3 == 0 && seed.rate > 0) out.recover_until = kCalm;
+  const bool operates = seed.with_operations && seed.rate > 0;
+  if (seed.seed % 3 == 0 && operates) out.recover_until = kCalm;
+  if (random.branch(14).chance(250) && operates) out.reboot_until = kCalm;
+  if (random.branch(15).chance(250) && operates) fail_hosts(random.branch(16), out);
   if (out.settings.reclaim) use_balloons(random.branch(11), out);
+  if (std::max(out.recover_until, out.reboot_until) > Duration{} ||
+      out.settings.power.on_failure != actors::OnFailure::alert)
+    out.operator_until = kCalm;
   if (seed.seed % 13 == 10 && seed.rate > 0) upgrade_qemu(random.branch(13), out);
   if (seed.seed % 8 == 7) mark_for_autostart(out);
   if (seed.seed % 16 == 15 && seed.rate > 0) cut_power(random.branch(10), out);

@@ -30,6 +30,10 @@ class CheckedPorts : public actors::ports::Hypervisor,
   void close(const actors::HostId& host) override {
     if (!isolated_) to_.hypervisor.close(host);
   }
+  void ping(const actors::HostId& host, const std::string& uri,
+            actors::ports::Done<bool> done) override {
+    to_.hypervisor.ping(host, uri, guard(std::move(done)));
+  }
   void look_up(const actors::HostId& host, const actors::VmId& vm,
                actors::ports::Done<actors::ports::DomainStatus> done) override {
     to_.hypervisor.look_up(host, vm, guard(std::move(done)));
@@ -76,6 +80,10 @@ class CheckedPorts : public actors::ports::Hypervisor,
   }
   void wake(const actors::HostId& host, int way, actors::ports::Done<reactor::Unit> done) override {
     to_.wake.wake(host, way, guard(std::move(done)));
+  }
+  void power_off(const actors::HostId& host, actors::ports::Done<reactor::Unit> done) override {
+    checker_.check_power_off(host);
+    to_.wake.power_off(host, guard(std::move(done)));
   }
   void read(const actors::HostId& host, actors::ports::Done<actors::ports::Power> done) override {
     to_.wake.read(host, guard(std::move(done)));

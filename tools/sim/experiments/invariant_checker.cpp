@@ -176,6 +176,25 @@ void InvariantChecker::check_agent_command(const HostId& host,
   if (models_.store().gone()) broke("told to sleep while not leading", host.text);
 }
 
+// Rule 9 of design.md §8. The controller needs some seconds to notice that a host is gone or back,
+// so only the faults that have lasted count for the other hosts.
+void InvariantChecker::check_power_off(const HostId& host) {
+  constexpr Duration kNoticed{15'000};
+  const Duration now = loop_.now().time_since_epoch();
+  const auto cut_off = std::ranges::count_if(models_.faults().all(), [&](const Fault& fault) {
+    return fault.kind == FaultKind::address_silent && fault.at + kNoticed < now &&
+           now < fault.until &&
+           models_.world().hosts()[*models_.world().find(fault.host)].power == HostPower::awake;
+  });
+  if (settings_.power.on_failure != actors::OnFailure::fence)
+    broke("power cut without the setting", host.text);
+  if (models_.hypervisor().is_heard(*models_.world().find(host)))
+    broke("power cut while it answers", host.text);
+  if (cut_off > 1 &&
+      cut_off * 2 > std::ranges::count(models_.world().hosts(), HostPower::awake, &Host::power))
+    broke("power cut while most hosts are cut off", host.text);
+}
+
 // Checks rules 1 and 2 of design.md §8 on the simulated world.
 void InvariantChecker::check(const actors::Reconciler& reconciler) {
   for (const VmId& vm : std::exchange(leaving_, {})) {

@@ -25,6 +25,7 @@ class InvariantChecker final : private sim::WorldListener {
   // Call these before the controller's request reaches the models.
   void check_migrate(const actors::ports::MigrateCall& call);
   void check_act(const actors::HostId& host, const actors::VmId& vm, actors::ports::DomainAct act);
+  void check_power_off(const actors::HostId& host);
   void check_agent_command(const actors::HostId& host, const actors::ports::AgentCommand& command);
 
   /// Call this with each line of the tail.

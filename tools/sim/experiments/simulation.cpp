@@ -31,6 +31,9 @@ bool started_again(const Scenario& scenario) {
 Simulation::Simulation(const Scenario& scenario, SimulationOptions options)
     : settings_(scenario.settings),
       options_(std::move(options)),
+      recover_until_(scenario.recover_until),
+      reboot_until_(scenario.reboot_until),
+      operator_until_(scenario.operator_until),
       models_(loop_, scenario),
       checker_(loop_, models_, scenario.settings) {
   if (options_.journal || started_again(scenario)) models_.store().keep_stats(kStatsKept);
@@ -40,14 +43,14 @@ Simulation::Simulation(const Scenario& scenario, SimulationOptions options)
         [to = options_.observer](const auto& over) { to->migration_over(over); });
   }
   models_.on_controller([this] { kill_controller(); }, [this] { start_controller(); });
-  const bool recovers = scenario.recover_until > Duration{};
-  if (recovers || options_.definitions) definitions_.emplace();
+  if (scenario.recover_until > Duration{} || options_.definitions ||
+      settings_.power.on_failure != actors::OnFailure::alert)
+    definitions_.emplace();
   start_controller();
   models_.start(*this);
   tick();
-  if (recovers)
-    play_operator(reactor::Random{static_cast<std::uint64_t>(scenario.seed)},
-                  scenario.recover_until);
+  if (scenario.operator_until > Duration{})
+    play_operator(reactor::Random{static_cast<std::uint64_t>(scenario.seed)});
 }
 
 // A new controller knows only its settings and what it reads from Redis and libvirt.
@@ -102,17 +105,51 @@ void Simulation::recover(const actors::api::Recover& request, Duration reads) {
   });
 }
 
-// When the faults are over, the operator takes the hosts that were declared dead into use again.
-void Simulation::play_operator(reactor::Random random, Duration until) {
-  const actors::Pool& pool = reconciler().pool();
+std::string Simulation::reboot(const actors::api::Reboot& request) {
+  if (!running_ || !reconciler().leads()) return "no controller leads";
+  auto command = actors::commands::accept({loop_.now(), reconciler()}, request);
+  if (!command.ok()) return command.error().detail;
+  controller_->commands(std::move(command).value().inputs);
+  return {};
+}
+
+void Simulation::play_operator(reactor::Random random) {
   const Duration reads = ms(random, 0, 3'000), pause = ms(random, 500, 6'000);
-  if (loop_.now() < Instant{until})
-    recover(draw_recover(random, models_.world(), pool), reads);
-  else if (running_ && reconciler().leads())
-    for (const auto& [id, host] : pool.hosts)
-      if (host.actor.in_maintenance())
-        controller_->command(actors::input::MaintenanceAsked{id, false});
-  loop_.after(pause, [=, this] { play_operator(random, until); });
+  if (loop_.now() < recover_until_)
+    recover(draw_recover(random, models_.world(), reconciler().pool()), reads);
+  if (loop_.now() < reboot_until_) play_reboot(random);
+  if (loop_.now() >= operator_until_) clear_up();
+  loop_.after(pause, [=, this] { play_operator(random); });
+}
+
+// One command in ten fails, and a few reboots are cancelled.
+void Simulation::play_reboot(reactor::Random& random) {
+  using enum actors::RebootAction;
+  const actors::RebootPlan& plan = reconciler().pool().reboot.plan();
+  actors::api::Reboot request{{}, begin, {}, "operator", plan.has_command};
+  if (plan.step == actors::RebootStep::done) {
+    request.has_command = random.chance(500);
+    if (random.chance(600)) request.hosts = {random.pick(models_.world().hosts()).model.plan.name};
+  } else if (random.chance(20)) {
+    request.action = cancel;
+  } else {
+    request.hosts = {plan.left.front()};
+    request.action = plan.step != actors::RebootStep::command ? resume
+                     : random.chance(100)                     ? failed
+                                                              : succeeded;
+  }
+  reboot(request);
+}
+
+// When the faults are over, the operator takes all hosts into use again.
+void Simulation::clear_up() {
+  const actors::Pool& pool = reconciler().pool();
+  for (const auto& [id, host] : pool.hosts)
+    if (models_.faults().now(FaultKind::host_dead, id)) models_.mend(FaultKind::host_dead, id);
+  reboot({{}, actors::RebootAction::cancel});
+  for (const auto& [id, host] : pool.hosts)
+    if (host.actor.in_maintenance() && running_ && reconciler().leads())
+      controller_->command(actors::input::MaintenanceAsked{id, false});
 }
 
 void Simulation::kill_controller() {

@@ -36,6 +36,8 @@ class Simulation final : private actors::ports::HypervisorListener {
   void run_until(reactor::Instant end);
   /// Types `nemuri recover`, and confirms the plan after the time `reads`.
   void recover(const actors::api::Recover& request, reactor::Duration reads = {});
+  /// Sends a request of `nemuri reboot`. Returns why it was refused; empty: it was not.
+  std::string reboot(const actors::api::Reboot& request);
 
   /// The controller's reconciler. After the controller was killed: its last state.
   const actors::Reconciler& reconciler() const { return controller_->reconciler(); }
@@ -58,7 +60,9 @@ class Simulation final : private actors::ports::HypervisorListener {
   void stats(actors::ports::MigrationStats stats) override;
 
   void play_standby();
-  void play_operator(reactor::Random random, reactor::Duration until);
+  void play_operator(reactor::Random random);
+  void play_reboot(reactor::Random& random);
+  void clear_up();
   void start_controller();
   void read(const actors::Change& line);
   void kill_controller();
@@ -68,6 +72,7 @@ class Simulation final : private actors::ports::HypervisorListener {
   reactor::VirtualLoop loop_;
   const actors::Settings settings_;
   const SimulationOptions options_;
+  const reactor::Instant recover_until_, reboot_until_, operator_until_;
   sim::Models models_;
   InvariantChecker checker_;
   std::optional<actors::ports::Definitions> definitions_;

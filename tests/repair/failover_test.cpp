@@ -1,0 +1,93 @@
+// `host.on_failure` on simulated servers. tests/room/room_test.py has a real power cut.
+#include "tests/repair/server_pool.h"
+#include "tests/sim/replays.h"
+
+namespace failover_test {
+
+using namespace server_pool;
+using actors::OnFailure;
+
+TEST_CASE(
+    "failover: a dead host's VMs start on an awake host at once, and on another after its boot") {
+  ServerPool pool{OnFailure::restart};
+  pool.fail(FaultKind::host_dead, "h1");
+  pool.wait(30s);
+  CHECK(pool.places() == "a2c3");
+  pool.wait_for(ReasonCode::repair_done);
+  CHECK(pool.places() == "a2b4c3");
+  tests::replay_everything(pool.run.models().store());
+}
+
+TEST_CASE("failover: without the setting, or without proof, there is only an alert") {
+  for (const auto& [setting, fault] : {std::pair{OnFailure::alert, FaultKind::host_dead},
+                                       {OnFailure::restart, FaultKind::host_crash}}) {
+    ServerPool pool{setting};
+    pool.fail(fault, "h1");
+    pool.wait(10min);
+    CHECK(pool.places() == "c3");
+    CHECK(pool.run.reconciler().alerts().open().size() == 1);
+  }
+}
+
+TEST_CASE("failover: a host that hangs or is cut off loses its power first") {
+  ServerPool pool{OnFailure::fence};
+  SUBCASE("it hangs") {
+    pool.fail(FaultKind::host_crash, "h1");
+  }
+  SUBCASE("it is cut off") {
+    pool.cut_off("h1");
+  }
+  SUBCASE("it takes the controller along") {
+    pool.fail(FaultKind::host_crash, "h1");
+    pool.fault(FaultKind::controller_killed, "", 10s);
+  }
+  pool.wait(50s);
+  CHECK(pool.said[ReasonCode::host_fenced] == 0);
+  pool.wait_for(ReasonCode::repair_done);
+  CHECK(pool.places() == "a2b4c3");
+  CHECK(pool.said[ReasonCode::host_fenced] == 1);
+}
+
+TEST_CASE("failover: no host loses its power, and no VM runs twice") {
+  ServerPool pool{OnFailure::fence};
+  SUBCASE("most hosts are cut off") {
+    pool.cut_off("h1");
+    pool.cut_off("h3");
+  }
+  SUBCASE("its address answers") {
+    pool.fail(FaultKind::agent_dead, "h1");
+    pool.fail(FaultKind::libvirtd_killed, "h1");
+  }
+  SUBCASE("its agent reports") {
+    pool.fail(FaultKind::link_lost, "h1");
+    pool.fail(FaultKind::address_silent, "h1");
+  }
+  SUBCASE("the pool is paused") {
+    pool.run.controller().command(
+        actors::input::InhibitAsked{{{{}, {}, "pause"}, actors::Inhibit::pause}});
+    pool.cut_off("h1");
+  }
+  pool.wait(10min);
+  CHECK(pool.places() == "a1b1c3");
+}
+
+TEST_CASE("failover: a BMC that has never said \"on\" proves nothing") {
+  ServerPool pool{OnFailure::restart, {{FaultKind::bmc_stale, {"h1"}, 0s, 1h}}};
+  CHECK(actors::status_of(pool.now, pool.run.reconciler()).warnings.size() == 1);
+  pool.cut_off("h1");
+  pool.wait(10min);
+  CHECK(pool.places() == "a1b1c3");
+  CHECK(pool.said[ReasonCode::failover_begun] == 0);
+}
+
+TEST_CASE("failover: a VM that fits nowhere raises an alert") {
+  ServerPool pool{OnFailure::restart};
+  pool.run.controller().command(actors::input::MaintenanceAsked{{"h4"}});
+  pool.fail(FaultKind::host_dead, "h1");
+  pool.wait_for(ReasonCode::repair_done);
+  CHECK(pool.places() == "a2c3");
+  CHECK(std::ranges::count(pool.run.reconciler().alerts().open(), actors::AlertKind::lost,
+                           &actors::Alert::kind) == 1);
+}
+
+}  // namespace failover_test
