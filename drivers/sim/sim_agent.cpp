@@ -83,7 +83,7 @@ void SimAgent::booted() {
   if (!dead_) begin_anew();
 }
 
-// As tools/debian/hold-autostart.
+// As tools/dist/hold-autostart.
 void SimAgent::hold_autostart() {
   autostart_.clear();
   if (std::exchange(reboots_, false) || (state_ == AgentState::down && !model().s3)) return;

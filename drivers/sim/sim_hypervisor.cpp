@@ -291,7 +291,7 @@ void SimHypervisor::inspect(const InspectCall& call, Done<Inspection> done) {
         const actors::Kib memory = world_.hosts()[place].model.memory;
         Inspection out;
         out.capabilities = {.libvirt_version = 9'000'000,
-                            .qemu_version = 7'002'000,
+                            .qemu_version = upgraded_.contains(place) ? 10'000'000 : 7'002'000,
                             .uuid = call.host.text,
                             .memory = memory,
                             .free = memory,

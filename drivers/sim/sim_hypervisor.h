@@ -31,6 +31,8 @@ class SimHypervisor final : public actors::ports::Hypervisor, private WorldListe
   void client_ended();
   /// The host's libvirtd was restarted, so its connections are reset.
   void reset(std::size_t host);
+  /// The host reports a newer QEMU from its next connection on.
+  void upgrade_qemu(std::size_t host) { upgraded_.insert(host); }
   /// True if events of this host reach the controller now.
   bool is_heard(std::size_t host) const { return connected_.contains(host) && answers(host); }
 
@@ -95,7 +97,7 @@ class SimHypervisor final : public actors::ports::Hypervisor, private WorldListe
   sim::Migrator& migrator_;
   const Faults& faults_;
   actors::ports::HypervisorListener* listener_ = nullptr;
-  std::set<std::size_t> wanted_, connected_;
+  std::set<std::size_t> wanted_, connected_, upgraded_;
   /// Events delayed while the network is down. TCP delivers them if it returns in time.
   std::map<std::size_t, std::vector<Event>> delayed_;
   struct Call {

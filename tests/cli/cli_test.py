@@ -17,7 +17,7 @@ import unittest
 
 NEMURI = os.environ["NEMURI"]
 LIMIT = 60  # seconds: beside builds one start took 13 s
-COMPLETION = os.path.join(os.path.dirname(__file__), "../../tools/debian/completions/nemuri")
+COMPLETION = os.path.join(os.path.dirname(__file__), "../../tools/dist/completions/nemuri")
 CONF = """pool: cli
 state_dir: {state}
 redis: {{listen: ""}}

@@ -17,7 +17,7 @@ import time
 import unittest
 
 NEMURI = os.environ["NEMURI"]
-SETUP_HOST = os.path.join(os.path.dirname(__file__), "../../tools/debian/setup-host")
+SETUP_HOST = os.path.join(os.path.dirname(__file__), "../../tools/dist/setup-host")
 PROGRAMS = {
     "systemctl": 'echo "$*" >>$NEMURI_ROOT/calls; [ ! -e $NEMURI_ROOT/broken ] || { echo "no systemd" >&2; exit 1; }\n'
                  'case "$*" in is-enabled*tls*) ;; is-*) exit 1; esac',

@@ -42,7 +42,8 @@ TEST_CASE("reach: a port that refuses, a name nobody has: answered, libvirt shal
                                drivers::libvirt::Endpoint{"no-such-host.invalid", "1"},
                                drivers::libvirt::Endpoint{"127.0.0.1", "no port"}}) {
     std::optional<bool> silent;
-    reach.ask("h1", endpoint, 15s, [&](bool so) { silent = so; });
+    reach.ask("h1", endpoint, 15s,
+              [&](auto echo) { silent = echo != drivers::libvirt::Echo::answer; });
     CHECK_FALSE(silent.has_value());
     REQUIRE(world.until([&] { return silent.has_value(); }));
     CHECK_FALSE(*silent);
@@ -55,7 +56,7 @@ TEST_CASE("reach: it ends with questions open: nothing is answered") {
   {
     Reach reach{world.loop};
     for (int i = 0; i < 10; ++i)
-      reach.ask("h1", {"127.0.0.1", "1"}, 1s, [&](bool) { answered = true; });
+      reach.ask("h1", {"127.0.0.1", "1"}, 1s, [&](auto) { answered = true; });
   }
   CHECK_FALSE(world.until([&] { return answered; }, 200ms));
 }

@@ -41,7 +41,7 @@ struct AgentSettings {
   reactor::Duration carrier_limit{5'000};  ///< time for wake_device's link after a sleep
   reactor::Duration exit_limit{1'000};     ///< time to write the last data before the exit
 
-  std::string state_dir = "/var/lib/nemuri-agent";  ///< see tools/debian/hold-autostart
+  std::string state_dir = "/var/lib/nemuri-agent";  ///< see tools/dist/hold-autostart
   std::string proc = "/proc";
   std::string sys = "/sys";
   std::string boot_id_file = "/proc/sys/kernel/random/boot_id";

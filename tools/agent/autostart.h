@@ -1,4 +1,4 @@
-// The VMs that libvirt would have started at this boot. tools/debian/hold-autostart has listed
+// The VMs that libvirt would have started at this boot. tools/dist/hold-autostart has listed
 // them in `state_dir`, and has kept libvirt from starting them. Source: design.md §6 "Autostart".
 #pragma once
 

@@ -162,7 +162,7 @@ class SleepProof {
   const std::optional<std::int64_t> successes_;
 };
 
-// While this file exists, the next boot starts no VM (tools/debian/hold-autostart).
+// While this file exists, the next boot starts no VM (tools/dist/hold-autostart).
 std::string poweroff_mark(const AgentSettings& settings) {
   return settings.state_dir + "/powered-off";
 }

@@ -1,4 +1,4 @@
-// The work of libvirt's hook (tools/debian/qemu-hook): asks the controller whether a VM that is
+// The work of libvirt's hook (tools/dist/qemu-hook): asks the controller whether a VM that is
 // about to start here would be a second copy. Source: design.md §6 "The hook".
 #pragma once
 

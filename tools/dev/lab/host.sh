@@ -79,7 +79,7 @@ boot_host() {
   boot_machine "$1" && write_config "$1" || return 1
   cp -r "$(kept_capabilities)/." "$(home_of "$1")/cache/" 2>/dev/null # else QEMU is probed anew: seconds
   ! has_storage || mount_shared "$1" || return 1
-  in_host "$1" "$REPO/tools/debian/hold-autostart" "$AGENT_STATE" || return 1
+  in_host "$1" "$REPO/tools/dist/hold-autostart" "$AGENT_STATE" || return 1
   start_libvirtd "$1"
 }
 
