@@ -319,10 +319,11 @@ Table sockets(SocketSettings& t, DriverSettings& d) {
        "Empty: nemuri.sock in `state_dir`.",
        kRestart},
       {"socket.group", Text{&t.group, bad_group},
-       "This group may read the tail and the status. Type `adduser nemuri GROUP`, too.", kRestart},
+       "This group may read the tail and the status. Type `usermod -aG GROUP nemuri`, too.",
+       kRestart},
       {"socket.admin_group", Text{&t.operators, bad_group},
        "This group may give commands. Trust its members like root on all hosts, because they can "
-       "create any VM. Type `adduser nemuri GROUP`, too.",
+       "create any VM. Type `usermod -aG GROUP nemuri`, too.",
        kRestart},
       {"socket.history_bytes", bytes(t.history_bytes, 0, 16 * kGibi),
        "`nemuri tail --since` goes back 30 days, if the lines fit into this.", kRestart},

@@ -72,8 +72,8 @@ std::optional<Error> give_to(const std::string& path, const std::string& group) 
     return socket_refused(path,
                           "there is no group '" + group + "' (socket.group, socket.admin_group)");
   if (lchown(path.c_str(), static_cast<uid_t>(-1), found->gr_gid) != 0)
-    return socket_refused(path,
-                          "the controller's user must be in its group: adduser nemuri " + group);
+    return socket_refused(
+        path, "the controller's user must be in its group: usermod -aG " + group + " nemuri");
   return {};
 }
 

@@ -28,6 +28,8 @@ PROGRAMS = {
     "nft": 'case $2 in -) cat;; *) cat "$2";; esac >$NEMURI_ROOT/firewall',
     "uname": "echo $NAME.example.org",
     "sysctl": "",
+    "firewall-cmd": "exit 252",
+    "selinuxenabled": "exit 1",
 }
 
 
@@ -119,6 +121,21 @@ class Setup(unittest.TestCase):
 
     def line(self, *words):
         return self.succeeds(self.nemuri("host", "add", *words))
+
+    def test_a_host_with_modular_daemons_firewalld_networkmanager_and_selinux(self):
+        root, call = self.host.root, 'echo "${0##*/} $*" >>$NEMURI_ROOT/calls; '
+        for program, text in {
+                "systemctl": 'case "$*" in is-enabled*virtqemud*) ;; is-*) exit 1; esac', "selinuxenabled": "", "setsebool": "", "restorecon": "",
+                "getsebool": 'echo "$1 --> off"', "nmcli": "echo lan",
+                "firewall-cmd": 'case "$*" in *zone-of*br0) echo internal;; *query*) grep -q -e "--add-port $6" $NEMURI_ROOT/calls; esac'}.items():
+            write(f"{root}/bin/{program}", f"#!/bin/sh\n{call}{text}\n", 0o755)
+        write(f"{root}/proc/mounts", "nas:/vms /vms nfs4 rw 0 0\n")
+        write(f"{root}/sys/class/net/br0/bridge/stp_state", "1\n")
+        self.assertIn('nmcli connection modify "lan" bridge.stp no', self.succeeds(self.host.type(self.line("srv2"))))
+        self.succeeds(self.host.type("nemuri-agent --leave"))
+        for expected in ("enable -q virtproxyd-tls.socket", "HUP --kill-who=main virtqemud.service", "setsebool -P virt_use_nfs on",
+                         *(f"--permanent --zone internal --{verb}-port {port}/tcp" for verb in ("add", "remove") for port in (16514, "49152-49215"))):
+            self.assertIn(expected, read(f"{root}/calls"))
 
     def test_a_host_joins_with_one_line_and_leaves(self):
         cancelled = self.line("srv2")

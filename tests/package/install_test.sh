@@ -3,6 +3,8 @@
 # sleeps. Then upgrades, removes and purges the packages of `srv1`, while the VM runs.
 # At last, types docs/standby.md for a new pool, and switches its leader off. The machines are containers.
 # sleep_stand_in.py imitates their sleep: it stops all processes, and continues them after a Wake-on-LAN packet.
+# $NEMURI_PREVIOUS names a folder with the .deb files of the minor version before this one. Then the pool begins with them,
+# and srv2 keeps its old agent after the upgrade. Without it, both packages are of this version.
 # Prints each check; exit 0 or 1. Needs root.
 # shellcheck disable=SC2016 # much is for the shell of the machines
 set -u
@@ -60,12 +62,23 @@ on_all() {
   for name in "${MACHINES[@]}"; do on "$name" "$1" || return 1; done
 }
 
-make_packages() { "$REPO/tools/package" "$SCRATCH/first" && "$REPO/tools/package" "$SCRATCH/second"; }
+make_packages() {
+  if [ -n "${NEMURI_PREVIOUS:-}" ]; then cp -r "$NEMURI_PREVIOUS" "$SCRATCH/first"; else "$REPO/tools/package" "$SCRATCH/first"; fi &&
+    "$REPO/tools/package" "$SCRATCH/second"
+}
+
+# Enterprise Linux 9 has the oldest libraries. rpmbuild has listed all that the programs ask for.
+fit_other_systems() {
+  [ "$(release_name)" = bookworm ] || return 0
+  rpm --dbpath "$SCRATCH/rpm" -qp --requires "$SCRATCH"/second/*.rpm >"$SCRATCH/needs" && grep -q '^libvirt.so.0' "$SCRATCH/needs" &&
+    ! grep -E 'GLIBC_2\.(3[5-9]|[4-9][0-9])|GLIBCXX_3\.4\.[3-9][0-9]|CXXABI_1\.3\.1[4-9]|CURL_' "$SCRATCH/needs" &&
+    ! grep '^lib.*\.so' "$SCRATCH/needs" | grep -Ev '^lib(c|m|gcc_s|stdc\+\+|z|ssl|crypto|curl|uv|systemd|microhttpd|virt|virt-qemu)\.so'
+}
 
 are_hardened() {
   local program sign
   for program in nemuri nemuri-agent; do
-    dpkg --fsys-tarfile "$SCRATCH/first/$program.deb" | tar -xO "./usr/bin/$program" >"$SCRATCH/program"
+    dpkg --fsys-tarfile "$SCRATCH/second/$program.deb" | tar -xO "./usr/bin/$program" >"$SCRATCH/program"
     for sign in 'Flags:.*NOW.*PIE' GNU_RELRO __stack_chk_fail '_chk@'; do
       readelf -W --dynamic --segments --dyn-syms "$SCRATCH/program" | grep -m 1 "$sign" || return 1
     done
@@ -269,8 +282,10 @@ boot_server() { power_on srv3 && on srv3 'cat /proc/sys/kernel/random/uuid >/run
 
 new_pool() {
   local name
-  on_all 'apt-get install -y ./build/packages/nemuri-agent.deb; nemuri-agent --leave' || return 1
-  for name in srv1 srv2; do on $name 'apt-get install -y ./build/packages/nemuri.deb' || return 1; done
+  for name in srv2 srv3; do on $name 'apt-get install -y /root/second/nemuri-agent.deb; nemuri-agent --leave' || return 1; done
+  on srv2 'apt-get install -y /root/second/nemuri.deb' &&
+    on srv1 'for package in nemuri nemuri-agent; do tar -C /usr/local -xf /root/second/$package.tar.gz; done
+      ln -s /usr/bin/redis-check-rdb /usr/local/bin/redis-server; userdel nemuri' || return 1
   add_hosts && adapt_agents || return 1
   for name in "${MACHINES[@]}"; do on "$name" "$(line_of "$name")" || return 1; done
 }
@@ -279,7 +294,7 @@ type_standby_page() (
   # shellcheck disable=SC2317 # the page calls them
   nemuri() { on srv1 "nemuri $*"; }
   # shellcheck disable=SC2317
-  ssh() { nsenter -t "${INIT[srv${1##*.}]}" -a env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin "${@:2}"; }
+  ssh() { nsenter -t "${INIT[srv${1##*.}]}" -a env -i PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin "${@:2}"; }
   set -o pipefail
   eval "$(awk '/^```/ { inside = !inside; next } inside { print $0 " || exit 1" }' "$REPO/docs/standby.md")"
 )
@@ -295,8 +310,9 @@ rotate_with_redis() {
 standby_shows() { on srv2 'nemuri status --wide' | grep -E "$1"; }
 
 check "two versions of the packages" make_packages
-check "lintian finds no error" lintian --allow-root --fail-on error "$SCRATCH"/first/*.deb
+check "lintian finds no error" lintian --allow-root --fail-on error "$SCRATCH"/second/*.deb
 check "the programs are hardened" are_hardened
+check "they need only libraries that all systems have" fit_other_systems
 check "three machines with systemd" make_machines
 check "they boot" boot_all
 check "quick start: at most five commands" few_commands
@@ -307,6 +323,7 @@ check "each machine has an identity of its own" be_different
 check "a VM starts on srv2" start_vm
 check "quick start: init and host add" add_hosts
 check "it does not run as root" on srv1 'test "$(stat -c %U "/proc/$(systemctl show -P MainPID nemuri)")" = nemuri'
+check "srv3 has the newer agent" on srv3 'apt-get install -y /root/second/nemuri-agent.deb'
 check "the agents know that they are in containers" adapt_agents
 check "a line on the wrong host is refused" refuses srv3 "$(line_of srv2)" "this machine is srv3"
 for host in "${MACHINES[@]}"; do check "quick start: $host joins" on "$host" "$(line_of "$host")"; done
@@ -351,6 +368,9 @@ check "to the second version" [ "$(version)" != "$OLD" ]
 check "both services run" units_are active
 check "the controller shows the VM" soon shows '^vm1 +srv1 '
 check "and that srv2 sleeps" soon shows "^srv2 .* asleep "
+check "the new controller moves a VM to an old agent, and back" eval "soon on srv1 'nemuri migrate vm1 srv2' && on srv1 'nemuri migrate vm1 srv1'"
+check "the old agent obeys it" soon shows "^srv2 .* asleep "
+VM=$(vm_pid)
 check "srv3 has no S3 from now on" make_server
 check "its agent powers it off" soon is_off srv3
 check "the pool pauses" on srv1 'nemuri pool pause'
@@ -384,7 +404,7 @@ check "no process stays" on srv1 '! grep -s nemuri /proc/[0-9]*/comm && ! ls -l 
 check "purge" on srv1 'apt-get purge -y nemuri nemuri-agent'
 check "no file stays" on srv1 '! ls -d /var/lib/nemuri /etc/nemuri'
 check "the VM still runs" vm_still_runs
-check "a new pool" new_pool
+check "a new pool, with the tarballs on srv1" new_pool
 check "it has a host in maintenance" soon on srv1 'nemuri maintenance srv3 --no-wait'
 check "docs/standby.md" type_standby_page
 check "the standby is ready" soon shows '^standby srv2 .*, ready'

@@ -6,6 +6,7 @@
 #include <climits>
 #include <cstdio>
 #include <cstdlib>
+#include <filesystem>
 #include <map>
 #include <sstream>
 #include <thread>
@@ -45,9 +46,18 @@ std::string pki_file(const std::string& name) {
   return path_of("/etc/nemuri/pki/") + name;
 }
 
+// The prefix is /usr for a package, and /usr/local for a tarball.
+std::string setup_script() {
+  constexpr const char* kScript = "libexec/nemuri/setup-host";
+  std::error_code error;
+  const auto beside =
+      std::filesystem::read_symlink("/proc/self/exe", error).parent_path().parent_path() / kScript;
+  return std::filesystem::exists(beside, error) ? beside.string() : path_of("/usr/") + kScript;
+}
+
 /// Returns what the program prints. `input` may be secret.
 Result<std::string> setup_host(std::vector<std::string> argv, std::string input = {}) {
-  argv.insert(argv.begin(), path_of("/usr/libexec/nemuri/setup-host"));
+  argv.insert(argv.begin(), setup_script());
   const auto result = drivers::os::run_and_wait({argv, std::chrono::minutes{10}, std::move(input)});
   if (result.good()) return result.out;
   std::fputs(result.out.c_str(), stdout);

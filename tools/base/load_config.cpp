@@ -92,7 +92,8 @@ std::set<std::string> missing_rights(const drivers::DriverSettings& settings) {
     if (found == nullptr)
       out.insert("socket: there is no group " + name);
     else if (geteuid() != 0 && getegid() != found->gr_gid && group_member(found->gr_gid) == 0)
-      out.insert("socket: the controller's user must be in this group: adduser nemuri " + name);
+      out.insert("socket: the controller's user must be in this group: usermod -aG " + name +
+                 " nemuri");
   }
   return out;
 }

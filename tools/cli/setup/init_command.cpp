@@ -126,6 +126,7 @@ Result<std::string> first_settings(const InitOptions& options) {
 }  // namespace
 
 int init(const InitOptions& options) {
+  prepare_machine(options.config);
   const bool exists = access(options.config.c_str(), F_OK) == 0;
   if (exists && !options.address.empty())
     return fail("init", options.config + " exists; to change the address, edit redis.listen there",
@@ -152,9 +153,8 @@ int init(const InitOptions& options) {
   if (!as_service_user("init", config->drivers.state_dir,
                        [&] { return fill_state_folder(*config, password.value()); }))
     return kFailed;
-  if (const std::string unit = unit_of(options.config); unit.starts_with("nemuri@"))
-    if (const auto done = control_unit("enable", unit); !done.ok())
-      return fail("init", done.error().detail);
+  if (const auto done = enable_controller(options.config, config->drivers.redis.listen); !done.ok())
+    return fail("init", done.error().detail);
   if (const int code = restart_controller("init", options.config); code != 0) return code;
   if (!config->settings.libvirt_uri.starts_with("qemu+tls:"))
     std::puts("conf.yaml has a libvirt.uri without TLS. Delete it, so that nemuri uses TLS.");

@@ -60,6 +60,27 @@ Result<Unit> control_unit(const std::string& verb, const std::string& unit) {
   return Error{Errc::refused, "cannot " + verb + " the controller; see: journalctl -u " + unit};
 }
 
+void prepare_machine(const std::string& config) {
+  if (unit_of(config).empty() || geteuid() != 0) return;
+  (void)drivers::os::run_and_wait(
+      {{"sh", "-c", "systemd-sysusers nemuri.conf && systemd-tmpfiles --create nemuri.conf"},
+       std::chrono::minutes{1}});
+}
+
+Result<Unit> enable_controller(const std::string& config, const std::string& listen) {
+  const std::string unit = unit_of(config);
+  if (unit.empty()) return Unit{};
+  const auto firewalld = [](std::vector<std::string> words) {
+    words.insert(words.begin(), "firewall-cmd");
+    return drivers::os::run_and_wait({words, std::chrono::minutes{1}}).good();
+  };
+  const std::string port = listen.substr(listen.rfind(':') + 1) + "/tcp";
+  if (firewalld({"--state"}) && firewalld({"--add-port", port}) &&
+      firewalld({"--permanent", "--add-port", port}))
+    std::puts(("firewalld now admits the hosts' agents, on " + port).c_str());
+  return control_unit("enable", unit);
+}
+
 int restart_controller(const char* command, const std::string& config) {
   const std::string unit = unit_of(config);
   if (unit.empty()) {

@@ -25,4 +25,11 @@ int restart_controller(const char* command, const std::string& config);
 bool as_service_user(const char* command, const std::string& state_dir,
                      const std::function<reactor::Result<reactor::Unit>()>& work);
 
+/// Creates the user `nemuri` and its folders, unless a package has done that.
+void prepare_machine(const std::string& config);
+/// Lets systemd start the controller at each boot, and opens its port in firewalld. Errors:
+/// refused.
+reactor::Result<reactor::Unit> enable_controller(const std::string& config,
+                                                 const std::string& listen);
+
 }  // namespace tools::cli

@@ -44,10 +44,12 @@ own=$(for address in {machines}; do [ -z "$(ip -o addr show to "$address")" ] ||
 [ "$(id -u)" = 0 ] || fail "run this script as root"
 R=${{NEMURI_ROOT:-}}
 bin=$R/usr/local/libexec/nemuri-redis state=$R/var/lib/nemuri-redis units=$R/etc/systemd/system
-command -v redis-check-rdb >/dev/null ||
+server() {{ command -v redis-check-rdb || command -v valkey-check-rdb; }}
+server >/dev/null || ! command -v apt-get >/dev/null ||
   DEBIAN_FRONTEND=noninteractive apt-get install -y -q redis-tools </dev/null >/dev/null
+server >/dev/null || fail "install redis or valkey, but do not enable its service"
 unit() {{ # unit NAME PROGRAM
-  ln -sf "$(command -v redis-check-rdb)" "$bin/$2"
+  ln -sf "$(server)" "$bin/$2"
   cat >"$units/nemuri-$1.service" <<END
 [Unit]
 Description=$2 for nemuri
@@ -119,6 +121,7 @@ sentinel down-after-milliseconds nemuri 3000
 sentinel failover-timeout nemuri 4000
 END
 fi
+! firewall-cmd -q --state 2>/dev/null || for when in '' --permanent; do firewall-cmd -q $when --add-port 7381-{port}/tcp; done
 systemctl enable -q --now nemuri-redis nemuri-sentinel
 echo "$(uname -n): Redis and Sentinel run on the ports 7381 and {port}, with TLS."
 )sh";
