@@ -84,13 +84,21 @@ class Assessor {
       if (host.actor.connected()) continue;
       if (is_dead(pool_, id, dead_)) {
         if (!is_gone(copy.state)) one.facts.interrupted = true;
-      } else if (may_hide(pool_, host, one.vm) || (copy.is_shut_off() && !can_wake(host))) {
+      } else if ((may_hide(pool_, host, one.vm) && !boots_empty(host, copy)) ||
+                 (copy.is_shut_off() && !can_wake(host))) {
         one.facts.silent = id;
       } else if (copy.is_shut_off() && std::ranges::count(one.facts.copies, id, &Copy::host) == 0) {
         one.facts.copies.push_back({id});
         if (one.facts.kept_from == id) one.definitions[id] = one.definitions.at({});
       }
     }
+  }
+
+  // The VMs of a dead host need not wait for the boot of a host that went to sleep without them.
+  bool boots_empty(const Host& host, const actors::Copy& copy) const {
+    const auto& info = host.actor.info();
+    return dead_ && host.actor.state() == HostState::waking && is_gone(copy.state) && info &&
+           info->state == ports::AgentState::down;
   }
 
   static bool can_wake(const Host& host) {

@@ -24,7 +24,7 @@ MonitorFacts HostFailures::facts(const Host& host) const {
   const PowerSettings& power = pool_.settings.power;
   MonitorFacts out{.answers = actor.answers(), .trusts_bmc = actor.record().trusts_bmc()};
   if (actor.connected() || actor.record().is_dead() || guard_.why_not_leading()) return out;
-  const bool is_new = !actor.power().heard_once();
+  const bool is_new = actor.connection().verified_uri.empty();
   const bool has_vms = !host.use.residents.empty() || host.use.moves > 0 ||
                        (is_new && actor.info() && !actor.info()->vms.empty());
   out.is_silent = has_vms && context_.now - std::max(actor.heard_at(), context_.reads_since) >=
@@ -34,16 +34,20 @@ MonitorFacts HostFailures::facts(const Host& host) const {
   out.may_fence = out.is_silent && power.on_failure == OnFailure::fence && guard_.may_act() &&
                   actor.state() == HostState::unreachable && !actor.in_maintenance() &&
                   do_most_others_answer(host);
-  if (is_new) out.may_boot = actor.profile().up_takes;
+  if (!actor.power().heard_once()) out.may_boot = actor.profile().up_takes;
   return out;
 }
 
-// Otherwise the network or this controller is the likelier cause.
+// Otherwise the network or this controller is the likelier cause. A host that does not wake may be
+// cut off, too.
 bool HostFailures::do_most_others_answer(const Host& host) const {
   std::int64_t lead = 0;
-  for (const auto& [id, other] : pool_.hosts)
-    if (&other != &host && other.presence != Presence::excused)
-      lead += other.actor.answers() ? 1 : -1;
+  for (const auto& [id, other] : pool_.hosts) {
+    const HostActor& actor = other.actor;
+    const bool is_off = actor.state() == HostState::switched_off || actor.in_maintenance() ||
+                        (actor.state() == HostState::asleep && !why_may_be_on(other));
+    if (&other != &host) lead += actor.answers() ? 1 : is_off ? 0 : -1;
+  }
   return lead > 0;
 }
 

@@ -81,11 +81,11 @@ TEST_CASE("chaos: 300 seeds: nothing broken, all settled") {
   CHECK(migrations > kSeeds);  // else it was no test
   CHECK(suspends > kSeeds);
   CHECK(lost > 0);
-  using enum actors::ReasonCode;
-  CHECK(said[repair_step_done] > kSeeds / 10);
-  CHECK(said[reboot_passed] > kSeeds / 10);
-  CHECK(said[failover_begun] > 1);
-  CHECK(said[host_fenced] > 1);
+  using actors::ReasonCode;
+  CHECK(said[ReasonCode::repair_step_done] > kSeeds / 10);
+  CHECK(said[ReasonCode::reboot_passed] > kSeeds / 10);
+  CHECK(said[ReasonCode::failover_begun] > 1);
+  CHECK(said[ReasonCode::host_fenced] > 1);
 }
 
 TEST_CASE("chaos: a misnamed agent reports under the name of a host that is off: it still wakes") {

@@ -113,6 +113,8 @@ TEST_CASE_FIXTURE(RebootPool, "reboot: no VM moves to an older QEMU") {
   run.controller().command(actors::input::MoveAsked{vm_id(2), {"h3"}});
   wait(1min);
   REQUIRE(places() == "a1b1c3");
+  run.controller().command(actors::input::HostWanted{{"h4"}});  // so that its version is known
+  wait(5min);
   CHECK(send(RebootAction::begin, {{"h3"}}).find("c on h3") != std::string::npos);
   REQUIRE(send(RebootAction::begin, {{"h2"}, {"h3"}}, true) == "");
   wait_for_step(RebootStep::command);

@@ -115,7 +115,7 @@ TEST_CASE_FIXTURE(BrokenPool,
   wait_for(ReasonCode::repair_waits);
   fault(FaultKind::controller_killed, "", 16min);
   wait_for(ReasonCode::repair_failed);
-  CHECK(places() == "");
+  CHECK(places() == "a2");
 }
 
 TEST_CASE_FIXTURE(BrokenPool,

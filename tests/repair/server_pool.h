@@ -32,6 +32,7 @@ vms:
       host.resume_takes = 4min;
     }
     out.settings.power.on_failure = on_failure;
+    out.settings.snapshot_every = 1min;
     out.faults = std::move(faults);
     return out;
   }
