@@ -79,6 +79,11 @@ bool adds_disk(const xml_node& argument) {
   return option == "-drive" || option == "-blockdev" || option.starts_with("-hd");
 }
 
+bool adds_host_device(const xml_node& argument) {
+  const std::string device = attribute(argument, "value");
+  return device.find("vfio-") != device.npos || device.find("usb-host") != device.npos;
+}
+
 // Only the agents can tell whether two hosts have the same disk (domain_resources.h).
 std::optional<Blocker> blocker_of_disk(const xml_node& disk) {
   constexpr std::array kUnmigratable{"vmdk"sv, "vdi"sv, "vhdx"sv, "vpc"sv, "qcow"sv, "ploop"sv};
@@ -234,6 +239,8 @@ void read_blockers(const xml_node& domain, VmRequirements& into) {
         blocker(BlockerKind::cpu_not_migratable, *feature + " without a tsc timer's frequency"));
   if (domain.child("qemu:commandline").find_child(adds_disk))
     into.blockers.push_back(blocker(BlockerKind::local_disk, "disk in qemu:commandline"));
+  if (domain.child("qemu:commandline").find_child(adds_host_device))
+    into.blockers.push_back(blocker(BlockerKind::host_device, "host device in qemu:commandline"));
   for (const xml_node& device : domain.child("devices").children()) {
     if (auto one = blocker_of(device)) into.blockers.push_back(*std::move(one));
   }

@@ -95,6 +95,8 @@ TEST_CASE("domain XML: a local NBD server, or a disk that libvirt does not know,
   };
   CHECK(option("-drive") == 1);
   CHECK(option("--blockdev") == 1);
+  CHECK(option("vfio-pci,host=01:00.0") == 1);
+  CHECK(option("usb-host,hostbus=1") == 1);
   CHECK(option("-fw_cfg") == 0);
 }
 
