@@ -35,7 +35,7 @@ void HostActor::configure(const HostContext& context, HostConfig config) {
 
 // Saves the duties, so that the host does not fall asleep while it boots or a service is down.
 void HostActor::update_profile(const HostContext& context) {
-  const std::string binding = config_.sleeps_on_duty ? "" : duties();
+  const std::string binding = config_.sleeps_on_duty && !runs_controller() ? "" : duties();
   if (binding != record_.duties()) edit_record().serve(binding);
   if (info_ && info_->facts)
     if (const auto mode = sleep_mode(config_, *info_->facts); mode != record_.sleep_mode())
@@ -66,6 +66,11 @@ std::string HostActor::duties() const {
     for (const std::string& duty : info_->facts->duties)
       out += (out.empty() ? "" : ", ") + as_name(duty);
   return out.empty() ? record_.duties() : out;
+}
+
+bool HostActor::runs_controller() const {
+  return info_ && info_->facts &&
+         std::ranges::count(info_->facts->duties, ports::kControllerDuty) > 0;
 }
 
 void HostActor::load(const HostContext& context, const HostRecord& record) {

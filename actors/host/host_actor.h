@@ -99,6 +99,7 @@ class HostActor {
   WakeTest wake_test() const { return test_; }
   /// Services that other machines need: "ceph-osd, corosync". The saved ones, if none runs now.
   std::string duties() const;
+  bool runs_controller() const;
   /// Why the host stays awake although no VM needs it: see PowerMachine::left_awake().
   std::optional<Reason> left_awake(reactor::Instant now, const PowerSettings& settings) const {
     return power_.left_awake(now, profile_, settings);

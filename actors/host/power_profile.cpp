@@ -46,7 +46,8 @@ std::string how_it_sleeps(const HostConfig& config, const PowerSettings& setting
                           const ports::HostFacts& facts) {
   if (config.wake_methods.empty()) return "never sleeps, because nemuri has no way to wake it";
   if (!config.may_sleep || never_sleeps(config, settings)) return "never sleeps, as conf.yaml says";
-  if (!facts.duties.empty() && !config.sleeps_on_duty)
+  if (config.sleeps_on_duty ? std::ranges::count(facts.duties, ports::kControllerDuty) > 0
+                            : !facts.duties.empty())
     return "never sleeps, because other machines need it";
   if (config.sleep == SleepChoice::suspend && facts.can_suspend == false)
     return "cannot sleep, because it has no S3; remove its sleep_mode from conf.yaml";

@@ -10,8 +10,7 @@ constexpr const char* kRebootInhibitor = "reboot";
 std::pair<bool, std::size_t> reboot_rank(const Pool& pool, const HostId& id) {
   const auto host = pool.hosts.find(id);
   if (host == pool.hosts.end()) return {};
-  return {host->second.actor.duties().find(ports::kControllerDuty) != std::string::npos,
-          host->second.use.residents.size()};
+  return {host->second.actor.runs_controller(), host->second.use.residents.size()};
 }
 
 }  // namespace

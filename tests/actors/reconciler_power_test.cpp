@@ -367,6 +367,15 @@ TEST_CASE("a host that other machines need never sleeps, unless conf.yaml says s
   CHECK(world.state("s3") == HostState::asleep);
 }
 
+TEST_CASE("the controller's host never sleeps, whatever conf.yaml says") {
+  Settings settings = pool_of(1, 1);
+  settings.hosts[1].sleeps_on_duty = true;
+  World world = with_vm(settings);
+  world.host("s1").duties = {ports::kControllerDuty};
+  world.run(60s);
+  CHECK(world.state("s1") == HostState::awake);
+}
+
 TEST_CASE("a host stays awake while its storage service is down, until conf.yaml lets it sleep") {
   Settings settings = pool_of(1, 1);
   World world = with_vm(settings);
