@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(nemuri VERSION 0.9.0 LANGUAGES CXX)
+project(nemuri VERSION 1.0.0 LANGUAGES CXX)
 
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)

@@ -161,6 +161,23 @@ void add_advice_on_versions(PoolSeen& pool) {
   }
 }
 
+// The controller and an agent may be one minor version apart.
+void add_advice_on_agents(PoolSeen& pool) {
+  const auto minors = [](const std::string& version) {
+    std::istringstream numbers{version};
+    std::int64_t major = 0, minor = 0;
+    (numbers >> major).ignore() >> minor;
+    return major * 1'000 + minor;
+  };
+  std::string apart;
+  for (const doctor::HostSeen& host : pool.hosts)
+    if (host.info && std::abs(minors(host.info->version) - minors(NEMURI_VERSION)) > 1)
+      apart += fmt::format(" {} ({})", host.host.text, actors::as_name(host.info->version));
+  if (!apart.empty())
+    pool.advice.push_back("These agents may not work with nemuri " NEMURI_VERSION ":" + apart +
+                          "\n  fix: install the same version everywhere");
+}
+
 void add_advice_on_cloud(const Loaded& config, PoolSeen& pool) {
   std::vector<drivers::openstack::PoolHost> hosts;
   hosts.reserve(pool.hosts.size());
@@ -186,6 +203,7 @@ PoolSeen look(const Loaded& config, const doctor::Subjects& subjects, reactor::D
   out.advice = advice_on_setup(config);
   add_advice_on_security(config, out);
   add_advice_on_versions(out);
+  add_advice_on_agents(out);
   add_advice_on_failover(config, out.advice);
   add_advice_on_memory(config, out.advice);
   if (config.settings.manager) add_advice_on_cloud(config, out);
