@@ -56,18 +56,15 @@ void Repairs::tell(const RepairEvent& event) {
   if (outcome.line && vm) {
     const RepairStep& step = vm->steps.front();
     context_.report(vm->id, step.host, *outcome.line, vm->name);
-    if (outcome.line->code == ReasonCode::repair_step_failed && vm->boots() &&
-        pool_.repair->saved().plan.declares_dead)
-      context_.report(
-          vm->id, step.host,
-          {.code = ReasonCode::left_behind, .detail = "type `nemuri recover " + vm->name + "`"},
-          vm->name);
+    if (outcome.line->code == ReasonCode::repair_step_failed) leave_behind(*vm);
     if (outcome.line->code == ReasonCode::repair_step_done && step.action == RepairAction::define)
       choose_definition(vm->id, step.host);
   }
   carry_out(outcome.ask);
   if (outcome.progressed) progressed(vm ? std::vector{*vm} : std::vector<VmRepair>{});
   if (!outcome.end) return;
+  for (const VmRepair& left : pool_.repair->vms())
+    leave_behind(left);
   context_.report_pool(*outcome.end);
   progressed(std::exchange(pool_.repair, std::nullopt)->vms());
 }
@@ -84,8 +81,7 @@ void Repairs::carry_out(RepairOutcome::Ask ask) {
       parts_.hosts.declare_dead(host);
       parts_.discovery.forget_copies_if_dead(host);
       for (const VmRepair& left : pool_.repair->saved().left_behind)
-        context_.report(left.id, host, {.code = ReasonCode::left_behind, .detail = left.why},
-                        left.name);
+        leave_behind(left);
       return;
     }
     case search: {
@@ -95,6 +91,16 @@ void Repairs::carry_out(RepairOutcome::Ask ask) {
       return context_.ask(std::move(all));
     }
   }
+}
+
+// Nobody may be watching the repair of a dead host, so this line raises an alert.
+void Repairs::leave_behind(const VmRepair& vm) {
+  const SavedRepair& repair = pool_.repair->saved();
+  if (!repair.checked || !repair.plan.declares_dead || (!vm.refused && !vm.boots())) return;
+  context_.report(vm.id, repair.plan.question.host.value_or(HostId{}),
+                  {.code = ReasonCode::left_behind,
+                   .detail = vm.refused ? vm.why : "type `nemuri recover " + vm.name + "`"},
+                  vm.name);
 }
 
 void Repairs::take_step(const VmRepair& vm, const RepairStep& step) {

@@ -32,6 +32,7 @@ class Repairs {
   RepairFacts facts() const;
   void tell(const RepairEvent& event);
   void carry_out(RepairOutcome::Ask ask);
+  void leave_behind(const VmRepair& vm);
   void take_step(const VmRepair& vm, const RepairStep& step);
   void choose_definition(const VmId& vm, const HostId& host);
   void progressed(const std::vector<VmRepair>& vms);

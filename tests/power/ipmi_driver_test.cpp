@@ -43,6 +43,14 @@ TEST_CASE("ipmi: a host that is off: power up, and nothing else was asked of its
   CHECK(was_only_woken(bmc));
 }
 
+TEST_CASE("ipmi: power off") {
+  const SimBmc bmc;
+  Fixture fixture;
+  IpmiDriver driver{fixture.running.loop, bmc.settings()};
+  CHECK(answer_of<Unit>(fixture.running, [&](auto done) { driver.power_off(done); }).ok());
+  CHECK(fixture.read(bmc.settings()).value() == Power::off);
+}
+
 TEST_CASE("ipmi: a host that is up: harmless") {
   const SimBmc bmc;
   Fixture fixture;

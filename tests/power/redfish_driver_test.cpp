@@ -47,6 +47,16 @@ TEST_CASE("redfish: wake: On, read back, in a session that it ends") {
   }
 }
 
+TEST_CASE("redfish: power off") {
+  const Double bmc{"redfish_double.py", {"--state", "On"}};
+  Fixture fixture{bmc, kLimit};
+  CHECK(answer_of<reactor::Unit>(fixture.running, [&](auto done) {
+          fixture.driver().power_off(done);
+        }).ok());
+  CHECK(resets(bmc) == Options{"ForceOff"});
+  CHECK(left_no_session(bmc));
+}
+
 TEST_CASE("redfish: read: on, off, asleep; none that we know") {
   for (const auto& [state, power] :
        {std::pair{"On", Power::on}, std::pair{"PoweringOn", Power::on},

@@ -207,7 +207,9 @@ TEST_CASE_FIXTURE(BrokenPool, "repair: a target is silent for a while") {
     CHECK(places() == "a2b3");
   }
   SUBCASE("it does not") {
+    wait(12min);
     wait_for(ReasonCode::repair_failed);
+    CHECK(said[ReasonCode::left_behind] == 1);
     CHECK(places() == "a2");
   }
 }
