@@ -37,6 +37,20 @@ class Commands(WithSimulation):
         self.assertRegex(self.typed("migrate", "idle", "h3").stdout, "(?s)you typed.*waits until h3 is awake.*migrated to h3")
         self.end()
 
+    def test_reboot_runs_the_command_stops_at_its_failure_and_goes_on(self):
+        self.start("--simulate", SLEEPERS, "--state-dir", self.state)
+        self.tail().wait(LIMIT, actor="vm", name="idle", to="running")
+        self.assertEqual(self.typed("reboot").returncode, 2)
+        hangs = self.typed("reboot", "h3", "--timeout", "1s", "--", "sleep", "60")
+        self.assertRegex(hangs.stderr, "stopped at h3: .*--timeout.*stays in maintenance.*--continue -- COMMAND")
+        self.assertIn("exit status 1", self.typed("reboot", "--continue", "--", "false").stderr)
+        self.assertIn("has stopped at h3", self.typed("status").stdout)
+        done = self.typed("reboot", "--continue", "--", "sh", "-c", "echo upgrading $NEMURI_HOST")
+        self.assertEqual(done.returncode, 0, done)
+        self.assertRegex(done.stdout, r"\nupgrading h3\nh3 reboots \(host 1 of 1\)\n(.*\n)?h3 has rebooted\n$")
+        self.assertNotIn("maintenance to end", self.typed("status").stdout)
+        self.end()
+
     def test_the_exported_socket_serves_all_commands(self):
         self.start("--simulate", NO_ROOM, "--state-dir", self.state)
         self.tail().wait(LIMIT, actor="vm", to="running")
