@@ -1,8 +1,8 @@
 #!/usr/bin/python3
 """A new user's first hour in the machine room (tools/room). The tests are one story, and need each other.
 
-srv1 is management node, NFS server and host; srv2 is a host. Both get nemuri from the packages.
-NEMURI_ROOM_RELEASE=trixie plays it on another release of Debian. With NEMURI_ROOM, it uses that room, and leaves it up.
+srv1 has Debian 13, and is management node, NFS server and host. srv2 is a host with Debian 12. Both get the same packages.
+With NEMURI_ROOM, it uses that room, and leaves it up.
 """
 import atexit
 import concurrent.futures
@@ -31,7 +31,7 @@ AGE_OF_CONTROLLER = '$((1 + $(date +%s) - $(date +%s -d "$(systemctl show -P Exe
 
 # The machines are emulated, and about twenty times slower than real ones. The test does not wait ten minutes for a person.
 SETTINGS = """
-host: {unreachable_after: 20s}
+host: {unreachable_after: 20s, on_failure: restart}
 libvirt: {call_timeout: 1m}
 power: {manual_grace: 30s}
 alert: {command: [sh, -c, 'cat >>/var/lib/nemuri/alerts']}
@@ -74,11 +74,11 @@ def quick_start(block):
     return re.findall(r"```sh\n(.*?)```", section, re.S)[block - 1]
 
 
-def make_packages(folder, release):
-    if not release:
+def make_packages(folder):
+    if "VERSION_CODENAME=bookworm" in pathlib.Path("/etc/os-release").read_text(encoding="utf-8"):
         return run(f"{REPO}/tools/package", folder, limit=None)
     script = '"$0" "$1" sh -c "tools/package >&2 && tar -C build/packages -c ." | tar -C "$2" -x'
-    return run("sh", "-c", script, f"{REPO}/tools/in-debian", release, folder, limit=None)
+    return run("sh", "-c", script, f"{REPO}/tools/in-debian", "bookworm", folder, limit=None)
 
 
 class Room(unittest.TestCase):
@@ -91,12 +91,12 @@ class Room(unittest.TestCase):
         cls.addClassCleanup(cls.end_tail)
         if "NEMURI_ROOM" in os.environ:
             return
-        scratch, release = tempfile.mkdtemp(prefix="nemuri-room.", dir="/var/tmp"), os.environ.get("NEMURI_ROOM_RELEASE", "")
+        scratch = tempfile.mkdtemp(prefix="nemuri-room.", dir="/var/tmp")
         cls.addClassCleanup(shutil.rmtree, scratch)
-        make_packages(scratch, release)
+        make_packages(scratch)
         os.environ["NEMURI_ROOM"] = f"{scratch}/room"
         cls.addClassCleanup(room, "down")
-        room("up", str(len(HOSTS)), scratch, release, limit=2 * LONG)
+        room("up", str(len(HOSTS)), scratch, "trixie", "bookworm", limit=2 * LONG)
 
     @classmethod
     def end_tail(cls):
@@ -174,6 +174,7 @@ class Room(unittest.TestCase):
         report = on("srv1", quick_start(3))
         print(report)
         self.assertRegex(report, r"(?m)^vm1 +srv2 +(yes|precopy)")
+        self.assertRegex(report, "QEMU is older than 10.* on: srv2")
 
     def test_4_the_planner_empties_srv2_while_apparmor_enforces(self):
         with captured("srv1") as packets:
@@ -199,14 +200,23 @@ class Room(unittest.TestCase):
         self.assertIn("waits until srv2 is awake", on("srv1", "nemuri migrate vm1 srv2"))
         self.runs_well_on("srv2")
 
+    def test_6_all_hosts_reboot_but_the_nfs_server(self):
+        on("srv1", "nemuri inhibit srv2 --what sleep")
+        boot = on("srv2", "cat /proc/sys/kernel/random/boot_id")
+        report = on("srv1", "nemuri reboot --all -- sh -c 'echo upgrading $NEMURI_HOST'")
+        self.assertRegex(report, "(?s)skipped: srv1 serves storage.*upgrading srv2.*srv2 has rebooted")
+        room("wait", "srv2")
+        self.assertNotEqual(on("srv2", "cat /proc/sys/kernel/random/boot_id"), boot)
+        self.runs_well_on("srv1")
+        on("srv1", "nemuri migrate vm1 srv2; nemuri inhibit --end srv2")
+
     def test_7_the_vm_of_a_dead_host_waits_for_its_nfs_lock_and_starts(self):
+        soon(lambda: "does not cover" not in on("srv1", "nemuri status"), "nemuri trusts the BMCs")
         room("cut", "srv2")
-        self.said(name="srv2", to="unreachable", text="check ")
-        self.assertRegex(on("srv1", "nemuri vm list"), r"(?m)^vm1 +srv2 ")
-        soon(lambda: {("unreachable", "srv2", "raised"), ("faulty", "srv2", "raised")} & set(self.alerts()), "an alert")
-        report = on("srv1", "nemuri recover --yes srv2")
-        print(report)
-        self.assertIn("lock", report)
+        begun = self.said(name="srv2", text="nemuri starts 1 VM elsewhere")
+        self.said(begun, name="vm1", text="for the lock of a disk")
+        self.said(begun, text="`nemuri recover` is done")
+        soon(lambda: ("faulty", "srv2", "raised") in self.alerts(), "an alert")
         room("on", "srv2")
         self.runs_well_on("srv1")
         self.said(name="srv2", to="awake")
@@ -237,8 +247,7 @@ class Room(unittest.TestCase):
         self.runs_well_on("srv2")
 
     def test_9_postcopy_works_where_only_qemu_has_userfaultfd(self):
-        if on("srv1", "sysctl -n vm.unprivileged_userfaultfd") == "1\n":
-            return self.assertLess(int(on("srv1", "virsh --version").split(".")[0]), 11)
+        self.assertEqual(on("srv1", "sysctl -n vm.unprivileged_userfaultfd"), "0\n")
         on("srv1", "nemuri pool pause")
         on("srv2", "virsh migrate --live --p2p --postcopy --timeout 1 --timeout-postcopy --migrateuri tcp://10.77.0.1 "
                    "vm1 qemu+tls://10.77.0.1/system")
