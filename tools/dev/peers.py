@@ -1,11 +1,12 @@
 #!/usr/bin/python3
-"""peers.py SCENARIO: lets Ganeti's hsqueeze and Watcher's vm_workload_consolidation manage the pool of a scenario.
+"""peers.py NEMURI SCENARIO: lets `pack`, Ganeti's hsqueeze and Watcher's vm_workload_consolidation manage the pool of a scenario.
 
 SCENARIO is a folder like business_jul of the traces. Both peers are Debian's, with their defaults, and decide every four hours.
 Their migrations and boots take no time and no energy, and each empty host counts as off. That flatters them.
 """
 import csv
 import gzip
+import json
 import pathlib
 import statistics
 import subprocess
@@ -92,7 +93,20 @@ def play(peer, hosts, vms, places):
     return watts / STEPS_EACH_HOUR / 1000, migrations, lost_s, hosts_on / steps
 
 
+def pack(nemuri, folder, *options):
+    with tempfile.TemporaryDirectory() as out:
+        subprocess.run([nemuri, "sim", folder, "--no-journal", "--no-baselines", "--out", out, *options], check=True, stdout=subprocess.DEVNULL)
+        run = json.loads(pathlib.Path(out, "summary.json").read_text())["runs"][0]
+    return run["energy_j"] / 3.6e6, run["migrations"], run["lost_cpu_s"], run["hosts_on_mean"]
+
+
+def main(nemuri, folder):
+    pool, reclaim = read_pool(folder), ("--set", "conf.memory.reclaim=true", "--set", f"memory_trace={folder}/mem.csv.gz")
+    print(f"{folder.name:<17}energy (kWh)  migrations  lost CPU (s)  hosts on")
+    for name, figures in (("pack", pack(nemuri, folder)), ("pack, reclaim", pack(nemuri, folder, *reclaim)),
+                          ("hsqueeze", play(hsqueeze, *pool)), ("watcher", play(watcher, *pool))):
+        print("{:<17}{:12.1f}{:12}{:14.1f}{:10.2f}".format(name, *figures))
+
+
 if __name__ == "__main__":
-    pool = read_pool(pathlib.Path(sys.argv[1]))
-    for one in (hsqueeze, watcher):
-        print("{:<17}{:13.1f}{:12}{:14.1f}{:>12}{:10.2f}".format(one.__name__, *(figures := play(one, *pool))[:3], "-", figures[3]), flush=True)
+    main(sys.argv[1], pathlib.Path(sys.argv[2]))
