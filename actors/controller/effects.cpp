@@ -133,9 +133,10 @@ void Controller::carry_out(const effect::Ping& effect) {
 
 void Controller::carry_out(const effect::PlanRepair& effect) {
   if (!ports_.definitions) return;
-  plan_repair({effect.host}, [this, host = effect.host](const auto& plan, const auto&) {
-    put(input::RepairPlanned{host, plan});
-  });
+  collector_.look({.question = {effect.host}, .as_if_off = effect.as_if_off},
+                  [this, effect](const auto& plan, const auto&) {
+                    put(input::RepairPlanned{effect.host, effect.as_if_off, plan});
+                  });
 }
 
 void Controller::carry_out(const effect::ReadCloud& /*effect*/) {

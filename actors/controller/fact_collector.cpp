@@ -8,6 +8,7 @@ void FactCollector::look(Findings findings, Done done) {
   const At look = looks_.insert(looks_.end(), {std::move(findings), std::move(done)});
   const auto& host = look->findings.question.host;
   if (!host) return begin(look, std::nullopt);
+  if (look->findings.as_if_off) return begin(look, ports::Power::off);
   wake_.read(*host, [this, look](const auto& power) {
     begin(look, power.ok() ? std::optional{power.value()} : std::nullopt);
   });

@@ -17,7 +17,7 @@ class FactCollector {
   FactCollector(ports::Hypervisor& hypervisor, ports::HostWake& wake,
                 std::function<Knowledge()> known)
       : hypervisor_(hypervisor), wake_(wake), known_(std::move(known)) {}
-  /// `findings` has only the question and the rooms. `done` runs once, perhaps inside this call.
+  /// `findings` has no answers yet. `done` runs once, perhaps inside this call.
   void look(Findings findings, Done done);
 
  private:

@@ -145,6 +145,7 @@ void HostActor::follow_inhibitors(const HostContext& context, const Demand& dema
 // A host that has just woken waits one turn, because the next turn may choose it for the reserve.
 // After a power cut of the whole pool, only its last info shows that a host had VMs.
 Needed HostActor::needed(const HostContext& context, const Demand& demand) {
+  if (demand.stays_off) return {};
   if (in_maintenance())
     return {.reboot = demand.reboot && demand.vms == 0 && demand.may_act && demand.may_sleep &&
                       connected()};

@@ -38,6 +38,7 @@ struct Demand {
   bool may_sleep = true;              ///< false: another manager could still start a VM here
   std::optional<Reason> inhibited{};  ///< an inhibitor needs the host awake
   bool reboot = false;                ///< `nemuri reboot` waits for the end of this boot
+  bool stays_off = false;             ///< it may be dead, so nothing wakes it now
 };
 
 /// The connection to a host's libvirt. It is closed while the host sleeps.

@@ -39,9 +39,8 @@ void HostMonitor::power_read(std::optional<ports::Power> power) {
   silence_->was_off |= power == ports::Power::off;
 }
 
-HostMonitor::Ask HostMonitor::pinged(reactor::Instant now, const MonitorFacts& facts,
-                                     bool answers) {
-  if (answers || !facts.is_silent || !silence_ || !must_fence(now, facts)) return Ask::nothing;
+HostMonitor::Ask HostMonitor::fence(reactor::Instant now, const MonitorFacts& facts) {
+  if (!facts.is_silent || !silence_ || !must_fence(now, facts)) return Ask::nothing;
   ++silence_->power_offs;
   silence_->next = now + kTryAgain;
   return Ask::power_off;

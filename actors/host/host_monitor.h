@@ -28,8 +28,8 @@ class HostMonitor {
   /// Call this in each turn that concerns the host, and again at due().
   Ask on(reactor::Instant now, const MonitorFacts& facts);
   void power_read(std::optional<ports::Power> power);
-  /// `answers`: the result of Ask::ping.
-  Ask pinged(reactor::Instant now, const MonitorFacts& facts, bool answers);
+  /// Call this when Ask::ping has got no answer, and a VM of the host could start elsewhere.
+  Ask fence(reactor::Instant now, const MonitorFacts& facts);
   /// True if people have not heard this during the present silence.
   bool is_news(const Reason& why);
   reactor::Instant due() const { return silence_ ? silence_->next : reactor::Instant::max(); }

@@ -129,6 +129,7 @@ class PowerMachine {
   bool is_connected() const { return connected_; }
   /// True if the host has sent a fresh sample since this controller started.
   bool heard_once() const { return sampled_.has_value(); }
+  bool reads_off() const { return power_ == ports::Power::off; }
   const std::optional<Reason>& inhibited() const { return inhibited_; }
   /// True if the agent refused a command to sleep, and no suspend has been confirmed since.
   bool refused_sleep() const { return refused_; }

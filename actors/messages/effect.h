@@ -118,9 +118,14 @@ struct PowerOff : OfHost {
 };
 
 /// Asks what `nemuri recover` would do about this host.
-struct PlanRepair : OfHost {
+struct PlanRepair {
   static constexpr auto kKind = "plan_repair"sv;
   static constexpr bool kConsequences = false;
+  HostId host;
+  bool as_if_off = false;  ///< whatever its BMC says
+  static void fields(auto& archive, auto& self) {
+    archive("host", self.host)("as_if_off", self.as_if_off);
+  }
 };
 
 /// Reads the VM's definition on the source, and saves it in Redis: before the migration, and again

@@ -382,8 +382,11 @@ struct PowerOffFailed {
 struct RepairPlanned {
   static constexpr auto kKind = "repair_planned"sv;
   HostId host;
+  bool as_if_off = false;
   RepairPlan plan{};
-  static void fields(auto& archive, auto& self) { archive("host", self.host)("plan", self.plan); }
+  static void fields(auto& archive, auto& self) {
+    archive("host", self.host)("as_if_off", self.as_if_off)("plan", self.plan);
+  }
 };
 
 struct CloudRead {

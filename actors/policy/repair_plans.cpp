@@ -84,7 +84,7 @@ class Assessor {
       if (host.actor.connected()) continue;
       if (is_dead(pool_, id, dead_)) {
         if (!is_gone(copy.state)) one.facts.interrupted = true;
-      } else if ((may_hide(pool_, host, one.vm) && !boots_empty(host, copy)) ||
+      } else if ((may_hide(pool_, host, one.vm) && !went_down_without(host, copy)) ||
                  (copy.is_shut_off() && !can_wake(host))) {
         one.facts.silent = id;
       } else if (copy.is_shut_off() && std::ranges::count(one.facts.copies, id, &Copy::host) == 0) {
@@ -94,11 +94,10 @@ class Assessor {
     }
   }
 
-  // The VMs of a dead host need not wait for the boot of a host that went to sleep without them.
-  bool boots_empty(const Host& host, const actors::Copy& copy) const {
+  // The VMs of a dead host need not wait for a host that boots, or fails to.
+  bool went_down_without(const Host& host, const actors::Copy& copy) const {
     const auto& info = host.actor.info();
-    return dead_ && host.actor.state() == HostState::waking && is_gone(copy.state) && info &&
-           info->state == ports::AgentState::down;
+    return dead_ && is_gone(copy.state) && info && info->state == ports::AgentState::down;
   }
 
   static bool can_wake(const Host& host) {

@@ -20,6 +20,7 @@ struct Case {
 struct Findings {
   RepairQuestion question;
   std::map<VmId, HostId> rooms{};  ///< the hosts that an earlier plan has chosen
+  bool as_if_off = false;          ///< the host's BMC is not asked; never carry such a plan out
   HostVerdict life{};              ///< only for a question about a host
   bool declares_dead = false;
   std::vector<Case> cases{};

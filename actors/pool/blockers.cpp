@@ -128,7 +128,7 @@ std::string why_stays_away(const Host& host) {
 }
 
 std::string why_no_failover(const Pool& pool, const Host& host) {
-  if (pool.settings.manager) return "the cloud owns its VMs";
+  if (pool.settings.manager) return "another manager owns its VMs";
   if (!host.actor.config().reads_power) return "nemuri cannot read its power state";
   if (!host.actor.profile().powers_off())
     return "its BMC may report a suspend as off; set `sleep_mode: poweroff`";

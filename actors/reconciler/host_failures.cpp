@@ -1,54 +1,80 @@
 #include "actors/reconciler/host_failures.h"
 
 #include "actors/pool/blockers.h"
+#include "actors/pool/inhibited.h"
 
 namespace actors {
 
-bool HostFailures::watches(const Host& host) const {
-  return pool_.settings.power.on_failure != OnFailure::alert && !pool_.settings.dry_run &&
-         why_no_failover(pool_, host).empty();
+namespace {
+
+bool is_watched(const Pool& pool, const Host& host) {
+  return pool.settings.power.on_failure != OnFailure::alert && !pool.settings.dry_run &&
+         why_no_failover(pool, host).empty();
+}
+
+// A new controller knows the VMs of a silent host only from its agent's last report.
+bool had_vms(const Host& host) {
+  const HostActor& actor = host.actor;
+  const bool is_new = actor.connection().verified_uri.empty();
+  return !actor.record().is_dead() && (!host.use.residents.empty() || host.use.moves > 0 ||
+                                       (is_new && actor.info() && !actor.info()->vms.empty()));
+}
+
+// Otherwise the network, the power of the whole pool or this controller is the likelier cause.
+bool do_most_others_answer(const Pool& pool, const Host& host) {
+  std::int64_t lead = 0;
+  for (const auto& [id, other] : pool.hosts) {
+    const HostActor& actor = other.actor;
+    const bool is_off = actor.state() == HostState::switched_off || actor.in_maintenance() ||
+                        actor.power().reads_off() ||
+                        (actor.state() == HostState::asleep && !why_may_be_on(other));
+    if (&other != &host) lead += actor.answers() ? 1 : is_off && !had_vms(other) ? 0 : -1;
+  }
+  return lead > 0;
+}
+
+}  // namespace
+
+// A controller that has not seen the host go off takes it for asleep.
+bool awaits_failover(const TurnContext& context, const PoolGuard& guard, const Host& host) {
+  constexpr std::chrono::minutes kFailoverBegins{2};
+  const HostActor& actor = host.actor;
+  const Pool& pool = context.pool;
+  return actor.state() == HostState::asleep && is_watched(pool, host) && had_vms(host) &&
+         actor.record().trusts_bmc() && context.now - actor.since() < kFailoverBegins &&
+         !pauses(pool) && (!guard.synced() || do_most_others_answer(pool, host));
 }
 
 void HostFailures::reconcile(Host& host) {
   if (pool_.settings.power.on_failure == OnFailure::alert &&
       host.monitor.due() == reactor::Instant::max())
     return;
-  carry_out(host, host.monitor.on(context_.now, watches(host) ? facts(host) : MonitorFacts{}));
+  carry_out(host,
+            host.monitor.on(context_.now, is_watched(pool_, host) ? facts(host) : MonitorFacts{}));
   context_.queue.set_deadline(host, host.monitor.due());
+  if (pool_.settings.power.on_failure == OnFailure::fence &&
+      host.actor.state() == HostState::unreachable &&
+      host.monitor.silent_for(context_.now) > HostMonitor::kFenceAfter &&
+      !do_most_others_answer(pool_, host))
+    say(host, {.code = ReasonCode::not_fenced, .detail = "too few other hosts answer"});
 }
 
-// A new controller knows the VMs of a silent host only from its agent's last report. After a power
-// cut of the whole pool, such a host may still boot.
+// After a power cut of the whole pool, a host that this controller has never heard may still boot.
 MonitorFacts HostFailures::facts(const Host& host) const {
   const HostActor& actor = host.actor;
   const PowerSettings& power = pool_.settings.power;
   MonitorFacts out{.answers = actor.answers(), .trusts_bmc = actor.record().trusts_bmc()};
-  if (actor.connected() || actor.record().is_dead() || guard_.why_not_leading()) return out;
-  const bool is_new = actor.connection().verified_uri.empty();
-  const bool has_vms = !host.use.residents.empty() || host.use.moves > 0 ||
-                       (is_new && actor.info() && !actor.info()->vms.empty());
-  out.is_silent = has_vms && context_.now - std::max(actor.heard_at(), context_.reads_since) >=
-                                 power.unreachable_after;
+  if (actor.connected() || guard_.why_not_leading()) return out;
+  out.is_silent =
+      had_vms(host) &&
+      context_.now - std::max(actor.heard_at(), context_.reads_since) >= power.unreachable_after;
   out.was_stopped = actor.record().last_power() == LastPower::switched_off;
-  out.may_repair = guard_.synced() && !pool_.repair;
+  out.may_repair = guard_.synced() && !pool_.repair && !pauses(pool_);
   out.may_fence = out.is_silent && power.on_failure == OnFailure::fence && guard_.may_act() &&
                   actor.state() == HostState::unreachable && !actor.in_maintenance() &&
-                  do_most_others_answer(host);
+                  do_most_others_answer(pool_, host);
   if (!actor.power().heard_once()) out.may_boot = actor.profile().up_takes;
   return out;
-}
-
-// Otherwise the network or this controller is the likelier cause. A host that does not wake may be
-// cut off, too.
-bool HostFailures::do_most_others_answer(const Host& host) const {
-  std::int64_t lead = 0;
-  for (const auto& [id, other] : pool_.hosts) {
-    const HostActor& actor = other.actor;
-    const bool is_off = actor.state() == HostState::switched_off || actor.in_maintenance() ||
-                        (actor.state() == HostState::asleep && !why_may_be_on(other));
-    if (&other != &host) lead += actor.answers() ? 1 : is_off ? 0 : -1;
-  }
-  return lead > 0;
 }
 
 void HostFailures::carry_out(Host& host, HostMonitor::Ask ask) {
@@ -74,11 +100,10 @@ void HostFailures::take(const input::PowerDone& event) {
 
 void HostFailures::take(const input::Pinged& event) {
   Host* host = pool_.find(event.host);
-  if (!host || !watches(*host)) return;
-  if (event.answers != false)
-    say(*host, {.code = ReasonCode::not_fenced,
-                .detail = event.answers ? "its address still answers" : event.why});
-  carry_out(*host, host->monitor.pinged(context_.now, facts(*host), event.answers != false));
+  if (!host || !is_watched(pool_, *host)) return;
+  if (event.answers == false) return context_.ask(effect::PlanRepair{event.host, true});
+  say(*host, {.code = ReasonCode::not_fenced,
+              .detail = event.answers ? "its address still answers" : event.why});
 }
 
 void HostFailures::take(const input::PowerOffFailed& event) {
@@ -89,7 +114,7 @@ void HostFailures::take(const input::PowerOffFailed& event) {
 // If no VM would start, the host is better left as it is.
 void HostFailures::take(const input::RepairPlanned& event) {
   Host* host = pool_.find(event.host);
-  if (!host || !watches(*host) || !facts(*host).is_silent || pool_.repair) return;
+  if (!host || !is_watched(pool_, *host) || !facts(*host).is_silent || pool_.repair) return;
   const RepairPlan& plan = event.plan;
   if (!plan.declares_dead || std::ranges::none_of(plan.vms, &VmRepair::boots)) {
     const bool has_vm = plan.declares_dead && !plan.vms.empty();
@@ -98,6 +123,7 @@ void HostFailures::take(const input::RepairPlanned& event) {
                        event.host.text,
                        has_vm ? plan.vms.front().why : plan.host.value_or("")});
   }
+  if (event.as_if_off) return carry_out(*host, host->monitor.fence(context_.now, facts(*host)));
   host->actor.report(
       context_.host_context(),
       {ReasonCode::failover_begun, {std::ranges::count_if(plan.vms, &VmRepair::boots)}});

@@ -6,6 +6,9 @@
 
 namespace actors {
 
+/// True if the host must not be woken for its VMs, because they are about to start elsewhere.
+bool awaits_failover(const TurnContext& context, const PoolGuard& guard, const Host& host);
+
 class HostFailures {
  public:
   HostFailures(TurnContext& context, const PoolGuard& guard, Repairs& repairs)
@@ -18,9 +21,7 @@ class HostFailures {
   void take(const input::RepairPlanned& event);
 
  private:
-  bool watches(const Host& host) const;
   MonitorFacts facts(const Host& host) const;
-  bool do_most_others_answer(const Host& host) const;
   void carry_out(Host& host, HostMonitor::Ask ask);
   void say(Host& host, const Reason& why);
 

@@ -2,6 +2,7 @@
 
 #include "actors/pool/blockers.h"
 #include "actors/pool/inhibited.h"
+#include "actors/reconciler/host_failures.h"
 #include "reactor/invariant.h"
 
 namespace actors {
@@ -65,6 +66,7 @@ void Hosts::reconcile(Host& host) {
                 !host.limits.may_get_vms};
   if (const Inhibitor* one = keeps_awake(pool_, host)) demand.inhibited = one->reason();
   demand.reboot = pool_.reboot.current() && pool_.reboot.ends(host.name(), actor.boot());
+  demand.stays_off = awaits_failover(context_, guard_, host);
   context_.queue.set_deadline(host, actor.reconcile(turn(), host.load, demand));
   if (std::get<HostState>(before) != actor.state() && actor.state() == HostState::suspending)
     INVARIANT(Pool::needed_by(host) == 0 && guard_.may_act() && !demand.inhibited);

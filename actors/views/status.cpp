@@ -358,6 +358,20 @@ std::vector<api::InactiveVmStatus> unrecovered(const Pool& pool,
   return out;
 }
 
+std::optional<std::string> without_failover(const Pool& pool,
+                                            const ports::Definitions& definitions) {
+  constexpr int kNamed = 3;
+  if (pool.settings.power.on_failure == OnFailure::alert) return std::nullopt;
+  std::string names;
+  std::int64_t count = 0;
+  for (const auto& [vm, kept] : definitions.all())
+    if (pool.vms.contains(vm) && !kept.summary.tie.empty() && ++count <= kNamed)
+      names += "; " + vm_word(kept.name, vm) + " " + kept.summary.tie;
+  if (count == 0) return std::nullopt;
+  return "host.on_failure does not cover " + std::to_string(count) +
+         " of the VMs, because a dead host takes their files along" + names;
+}
+
 api::Meters meters_of(Instant now, const EnergyAccounts& accounts) {
   api::Meters out;
   for (const auto& [name, gauge] : accounts.meters())

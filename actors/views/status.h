@@ -12,6 +12,10 @@ api::Status status_of(reactor::Instant now, const Reconciler& reconciler);
 /// The VMs that ran on a dead host, and that no host has since.
 std::vector<api::InactiveVmStatus> unrecovered(const Pool& pool,
                                                const ports::Definitions& definitions);
+/// A warning that names the VMs which `host.on_failure` would not start elsewhere. None: no such
+/// VM.
+std::optional<std::string> without_failover(const Pool& pool,
+                                            const ports::Definitions& definitions);
 api::Meters meters_of(reactor::Instant now, const EnergyAccounts& accounts);
 
 // Parts of the status.

@@ -18,6 +18,35 @@ TEST_CASE(
   tests::replay_everything(pool.run.models().store());
 }
 
+TEST_CASE(
+    "failover: a dead host takes the controller along: the next one does not wait for a wake") {
+  ServerPool pool{OnFailure::restart};
+  pool.fail(FaultKind::host_dead, "h1");
+  pool.fault(FaultKind::controller_killed, "", 10s);
+  pool.wait(90s);
+  CHECK(pool.places() == "a2c3");
+}
+
+TEST_CASE("failover: a host that does not wake holds nothing up") {
+  ServerPool pool{OnFailure::fence};
+  pool.fail(FaultKind::wake_ignored, "h4");
+  pool.run.controller().command(actors::input::HostWanted{{"h4"}});
+  pool.wait_until(
+      [&] { return pool.pool().hosts.at({"h4"}).actor.state() == actors::HostState::faulty; });
+  pool.fail(FaultKind::host_crash, "h1");
+  pool.wait(2min);
+  CHECK(pool.places() == "a2c3");
+}
+
+TEST_CASE("failover: a pause holds it up") {
+  ServerPool pool{OnFailure::restart};
+  pool.run.controller().command(
+      actors::input::InhibitAsked{{{{}, {}, "pause"}, actors::Inhibit::pause}});
+  pool.fail(FaultKind::host_dead, "h1");
+  pool.wait(10min);
+  CHECK(pool.said[ReasonCode::failover_begun] == 0);
+}
+
 TEST_CASE("failover: without the setting, or without proof, there is only an alert") {
   for (const auto& [setting, fault] : {std::pair{OnFailure::alert, FaultKind::host_dead},
                                        {OnFailure::restart, FaultKind::host_crash}}) {
@@ -61,6 +90,11 @@ TEST_CASE("failover: no host loses its power, and no VM runs twice") {
   SUBCASE("its agent reports") {
     pool.fail(FaultKind::link_lost, "h1");
     pool.fail(FaultKind::address_silent, "h1");
+  }
+  SUBCASE("its VMs fit nowhere else") {
+    for (const char* host : {"h2", "h4"})
+      pool.run.controller().command(actors::input::MaintenanceAsked{{host}});
+    pool.cut_off("h1");
   }
   SUBCASE("the pool is paused") {
     pool.run.controller().command(

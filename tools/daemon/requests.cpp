@@ -89,6 +89,8 @@ api::Status Requests::serve(const api::GetStatus& /*request*/) const {
   static_cast<api::ControlPlane&>(out) = control_plane_();
   std::ranges::move(actors::unrecovered(context().pool, controller_.definitions()),
                     std::back_inserter(out.shut_off));
+  if (auto warning = actors::without_failover(context().pool, controller_.definitions()))
+    out.warnings.push_back(*std::move(warning));
   return out;
 }
 
