@@ -87,6 +87,11 @@ Decision begin_reboot(const Context& context, input::RebootAsked reboot) {
   for (const HostId& id : reboot.hosts) {
     if (const std::string why = why_stays_away(pool.hosts.at(id)); !why.empty())
       return refusal(why);
+    if (pool.hosts.at(id).actor.in_maintenance())
+      return refusal(id.text +
+                     " is in maintenance, and would get VMs after its reboot; first type: nemuri "
+                     "maintenance --end " +
+                     id.text);
     add_vms_that_stay(context, reboot, pool.hosts.at(id), staying);
   }
   if (!staying.empty())
@@ -120,7 +125,9 @@ Decision accept(const Context& context, const api::Reboot& request) {
     if (const std::string why = why_not_resume(context.pool, request); !why.empty())
       return refusal(why);
   } else if (request.action == RebootAction::cancel) {
-    if (plan.is_active() && plan.step > RebootStep::drain)
+    const auto held = context.pool.hosts.find(plan.left.front());
+    if (plan.step > RebootStep::drain && held != context.pool.hosts.end() &&
+        held->second.actor.in_maintenance())
       out.answer.messages.push_back(
           host + " stays in maintenance; when it is fit, type: nemuri maintenance --end " + host);
   } else if (request.client != plan.client || request.hosts != std::vector{plan.left.front()}) {

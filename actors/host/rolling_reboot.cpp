@@ -90,8 +90,13 @@ RebootOutcome RollingReboot::enter(Instant now, RebootStep step) {
   plan_.boot = {};
   plan_.why.clear();
   since_ = now;
-  if (step != RebootStep::command) return {};
-  return {.line = Reason{.code = ReasonCode::reboot_awaits_command, .about = current()->text}};
+  return {.line = needs_operator()};
+}
+
+std::optional<Reason> RollingReboot::needs_operator() const {
+  if (plan_.step == RebootStep::stopped) return why_stopped();
+  if (plan_.step != RebootStep::command) return std::nullopt;
+  return Reason{.code = ReasonCode::reboot_awaits_command, .about = current()->text};
 }
 
 // Until the operator's command begins, the host is as good as before.
@@ -101,7 +106,10 @@ std::optional<HostId> RollingReboot::untouched_host() const {
 
 RebootOutcome RollingReboot::stop(std::string why) {
   const auto untouched = untouched_host();
-  plan_.why = std::move(why) + (holds(*current()) && !untouched ? "; it stays in maintenance" : "");
+  plan_.why = std::move(why);
+  if (holds(*current()) && !untouched)
+    plan_.why +=
+        "; it stays in maintenance until `nemuri maintenance --end " + current()->text + "`";
   plan_.step = RebootStep::stopped;
   return {untouched, why_stopped()};
 }

@@ -52,6 +52,8 @@ class RollingReboot {
   }
   /// What it does, or why it has stopped, for people. Empty: it is done.
   std::string activity() const;
+  /// It has stopped, or waits for the command.
+  std::optional<Reason> needs_operator() const;
   bool consistent() const { return plan_.step == RebootStep::done || !plan_.left.empty(); }
 
   static void fields(auto& archive, auto& self) {

@@ -48,6 +48,7 @@ enum class AlertKind {
   misconfigured,
   out_of_memory,
   key_replaced,
+  reboot_stuck,
   damaged,  ///< this and `down` are sent before a controller leads, so no journal has them
   down
 };
@@ -70,6 +71,7 @@ constexpr auto names(AlertKind) {
                     "misconfigured"sv,
                     "out_of_memory"sv,
                     "key_replaced"sv,
+                    "reboot_stuck"sv,
                     "damaged"sv,
                     "down"sv};
 }

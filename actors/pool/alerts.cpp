@@ -22,7 +22,8 @@ constexpr Duration kVmsAreSilent{30'000};    // longer than a restart of libvirt
 constexpr Duration kNoVmLeaves{1'200'000};   // a target's boot, and then 100 GiB at 1 Gbit/s
 constexpr Duration kLongUse{6 * 3'600'000}, kLongFreeze{300'000};  // a frozen guest cannot write
 constexpr std::int64_t kFailuresInARow = 3;
-constexpr Duration kRetriesEnd{7'200'000};  // far longer than a VM's cool-down
+constexpr Duration kCommandIsLate{5'400'000};  // longer than the timeout of its client
+constexpr Duration kRetriesEnd{7'200'000};     // far longer than a VM's cool-down
 
 Change about_host(const std::string& host, Reason why) {
   return {ActorKind::host, host, host, {}, {}, std::move(why), {}, {}};
@@ -128,7 +129,7 @@ void Alerts::watch_inhibitors(Instant now, const Pool& pool) {
   std::set<std::string> lasting;
   for (const Inhibitor& one : pool.inhibitors.all()) {
     const bool frozen = one.id.name == name_of(ports::UseKind::freeze);
-    if (one.holder == Holder::person || one.what <= Inhibit::grace ||
+    if (one.holder == Holder::person || !one.wakes() ||
         now - one.since < (frozen ? kLongFreeze : kLongUse))
       continue;
     const Change subject = about_subject(pool, one, {.code = inhibited_long, .detail = one.why});
@@ -138,6 +139,17 @@ void Alerts::watch_inhibitors(Instant now, const Pool& pool) {
     if (one.alert.kind == AlertKind::in_use && !lasting.contains(one.alert.id))
       clear(AlertKind::in_use, one.alert.id,
             {.code = trouble_over, .detail = "nemuri no longer waits"});
+}
+
+void Alerts::watch_reboot(Instant now, const RollingReboot& reboot) {
+  const std::optional<Reason> why = reboot.needs_operator();
+  if (why)
+    raise_if_it_lasts(AlertKind::reboot_stuck, *why, now,
+                      why->code == reboot_stopped ? Duration{} : kCommandIsLate);
+  for (const Open& one : open_)
+    if (one.alert.kind == AlertKind::reboot_stuck && (!why || why->about != one.alert.id))
+      clear(AlertKind::reboot_stuck, one.alert.id,
+            {.code = trouble_over, .detail = "the reboot goes on, or has ended"});
 }
 
 // The wait begins again when the reason changes, for example because a VM has left.

@@ -14,6 +14,7 @@ namespace actors {
 
 struct Host;
 struct Pool;
+class RollingReboot;
 
 class Alerts {
  public:
@@ -25,6 +26,7 @@ class Alerts {
   void watch(reactor::Instant now, const Host& host, bool leads);
   /// Begins or ends the alerts about a use or a command that lasts too long.
   void watch_inhibitors(reactor::Instant now, const Pool& pool);
+  void watch_reboot(reactor::Instant now, const RollingReboot& reboot);
   /// The host was removed from conf.yaml: ends its alerts.
   void dropped(const HostId& host);
   /// Alerts that were sent, and have not ended.

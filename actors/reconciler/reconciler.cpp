@@ -95,6 +95,7 @@ void Reconciler::reconcile(bool changed) {
   if (ticked_) {
     inhibitions_.tick();
     alerts_.watch_inhibitors(context_.now, context_.pool);
+    alerts_.watch_reboot(context_.now, context_.pool.reboot);
     cloud_.tick();
     migrations_.tick();
     restorer_.tick();
@@ -123,7 +124,7 @@ void Reconciler::reconcile(bool changed) {
 }
 
 void Reconciler::reconcile(Host& host) {
-  if (leads()) checks_.check_after_boot(host);
+  if (leads() && guard_.synced()) checks_.check_after_boot(host);
   if (leads()) checks_.recheck(host);
   hosts_.reconcile(host);
   failures_.reconcile(host);

@@ -20,7 +20,8 @@ struct RebootPool : ServerPool {
     return pool().hosts.at({host}).actor.in_maintenance();
   }
   void check_all_is_given_back() {
-    wait(1s);
+    wait(2s);
+    CHECK(run.reconciler().alerts().open().empty());
     for (const auto& [id, host] : pool().hosts)
       CHECK_FALSE(host.actor.in_maintenance());
     for (const actors::Inhibitor& one : pool().inhibitors.all())
@@ -35,7 +36,6 @@ TEST_CASE_FIXTURE(RebootPool, "reboot: empty hosts come first, and each VM moves
   CHECK(said[ReasonCode::reboot_announced] == 4);
   CHECK(run.checker().migrations() == 3);
   CHECK(places().size() == 6);
-  CHECK(run.reconciler().alerts().open().empty());
   check_all_is_given_back();
   tests::replay_everything(run.models().store());
 }
@@ -64,6 +64,8 @@ TEST_CASE_FIXTURE(RebootPool, "reboot: a host waits for its command, and a failu
   wait(1min);
   CHECK(said[ReasonCode::host_reboots] == 0);
   CHECK(in_maintenance("h2"));
+  CHECK(run.reconciler().alerts().open().at(0).kind == actors::AlertKind::reboot_stuck);
+  CHECK(send(RebootAction::begin, {{"h2"}}).find("maintenance --end h2") != std::string::npos);
   CHECK(pool().reboot.activity().find("nemuri reboot h3 -- COMMAND") != std::string::npos);
   CHECK(send(RebootAction::resume) != "");
   CHECK(send(RebootAction::resume, {}, true) == "");
