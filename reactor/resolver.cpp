@@ -16,10 +16,7 @@ struct Resolver::Request {
 namespace {
 
 Result<std::string> first_address(const std::string& name, int status, const addrinfo* found) {
-  std::array<char, 64> text{};
-  if (status == 0 && found != nullptr)
-    status = uv_ip_name(found->ai_addr, text.data(), text.size());
-  if (status == 0 && text.front() != '\0') return std::string{text.data()};
+  if (status == 0 && found != nullptr) return ip_text(*found->ai_addr);
   return Error{Errc::unreachable, "cannot look up \"" + name +
                                       "\": " + (status < 0 ? uv_strerror(status) : "nothing")};
 }
@@ -30,6 +27,15 @@ bool is_ip(int family, std::string_view text) {
 }
 
 }  // namespace
+
+std::string ip_text(const sockaddr& address) {
+  std::array<char, INET6_ADDRSTRLEN> text{};
+  if (address.sa_family == AF_INET)
+    uv_ip4_name(reinterpret_cast<const sockaddr_in*>(&address), text.data(), text.size());
+  if (address.sa_family == AF_INET6)
+    uv_ip6_name(reinterpret_cast<const sockaddr_in6*>(&address), text.data(), text.size());
+  return text.data();
+}
 
 bool is_ipv4(std::string_view text) {
   return is_ip(AF_INET, text);

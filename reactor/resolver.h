@@ -16,6 +16,9 @@ bool is_ipv6(std::string_view text);
 /// True for "10.0.0.1" and "::1", which need no looking up.
 bool is_address(std::string_view host);
 
+/// "10.0.0.1" or "::1". Empty: another family. (The libuv of Enterprise Linux 9 has no uv_ip_name.)
+std::string ip_text(const sockaddr& address);
+
 class Resolver {
  public:
   using Done = std::function<void(Result<std::string>)>;

@@ -1,5 +1,7 @@
 #include "drivers/http/client.h"
 
+#include <strings.h>
+
 #include <algorithm>
 #include <array>
 
@@ -77,7 +79,7 @@ class Transfer {
   void set_bounds(const Request& request);
 
   static std::size_t on_body(char* text, std::size_t size, std::size_t count, void* self);
-  std::string header(const char* name) const;
+  static std::size_t on_header(char* text, std::size_t size, std::size_t count, void* self);
   bool body_went_out() const;
 
   CURL* easy_ = curl_easy_init();
@@ -86,7 +88,7 @@ class Transfer {
   std::size_t longest_;
   curl_slist* headers_ = nullptr;
   std::array<char, CURL_ERROR_SIZE> error_{};
-  std::string body_;
+  std::string body_, location_, token_;
   bool too_long_ = false;
 };
 
@@ -104,6 +106,8 @@ Transfer::Transfer(const Request& request)
   set(CURLOPT_ERRORBUFFER, error_.data());
   set(CURLOPT_WRITEFUNCTION, &Transfer::on_body);
   set(CURLOPT_WRITEDATA, this);
+  set(CURLOPT_HEADERFUNCTION, &Transfer::on_header);
+  set(CURLOPT_HEADERDATA, this);
 }
 
 void Transfer::set_method(const Request& request) {
@@ -144,13 +148,16 @@ void Transfer::set_trust(const Trust& trust) {
 void Transfer::set_bounds(const Request& request) {
   set(CURLOPT_TIMEOUT_MS, std::max(1L, static_cast<long>(request.limit.count())));
   set(CURLOPT_HTTP_VERSION, static_cast<long>(CURL_HTTP_VERSION_1_1));
-  set(CURLOPT_PROTOCOLS_STR, "http,https");
   set(CURLOPT_DISALLOW_USERNAME_IN_URL, 1L);
   set(CURLOPT_FOLLOWLOCATION, 0L);
   set(CURLOPT_PROXY, "");  // otherwise libcurl uses http_proxy of the environment
   set(CURLOPT_NOSIGNAL, 1L);
-  set(CURLOPT_QUICK_EXIT,
-      1L);  // otherwise a slow name server can hold up a request beyond its limit
+  // The libcurl of Enterprise Linux 9 knows neither option. Without the first, a slow name server
+  // can hold up a request beyond its limit.
+  curl_easy_setopt(easy_, CURLOPT_QUICK_EXIT, 1L);
+  constexpr auto kProtocolsAsBits = static_cast<CURLoption>(CURLOPTTYPE_LONG + 181);
+  if (curl_easy_setopt(easy_, CURLOPT_PROTOCOLS_STR, "http,https") != CURLE_OK)
+    set(kProtocolsAsBits, static_cast<long>(CURLPROTO_HTTP | CURLPROTO_HTTPS));
 }
 
 std::size_t Transfer::on_body(char* text, std::size_t size, std::size_t count, void* self) {
@@ -161,10 +168,21 @@ std::size_t Transfer::on_body(char* text, std::size_t size, std::size_t count, v
   return size * count;
 }
 
-std::string Transfer::header(const char* name) const {
-  curl_header* found = nullptr;
-  const bool is_there = curl_easy_header(easy_, name, 0, CURLH_HEADER, -1, &found) == CURLHE_OK;
-  return is_there ? found->value : "";
+// Only the last answer counts, because a login by digest takes two.
+std::size_t Transfer::on_header(char* text, std::size_t size, std::size_t count, void* self) {
+  auto& transfer = *static_cast<Transfer*>(self);
+  const std::string_view line{text, size * count};
+  const auto take = [&](std::string_view name, std::string& value) {
+    if (line.size() < name.size() || strncasecmp(text, name.data(), name.size()) != 0) return;
+    value = line.substr(name.size());
+    value.erase(value.find_last_not_of(" \t\r\n") + 1);
+    value.erase(0, value.find_first_not_of(" \t"));
+  };
+  if (line.starts_with("HTTP/")) transfer.location_ = transfer.token_ = "";
+  take("Location:", transfer.location_);
+  take("X-Auth-Token:", transfer.token_);
+  take("X-Subject-Token:", transfer.token_);
+  return line.size();
 }
 
 bool Transfer::body_went_out() const {
@@ -177,9 +195,7 @@ Result<Answer> Transfer::result(CURLcode code) {
   if (code == CURLE_OK) {
     long status = 0;
     curl_easy_getinfo(easy_, CURLINFO_RESPONSE_CODE, &status);
-    const std::string token = header("X-Auth-Token");
-    return Answer{static_cast<int>(status), std::move(body_), header("Location"),
-                  token.empty() ? header("X-Subject-Token") : token};
+    return Answer{static_cast<int>(status), std::move(body_), location_, token_};
   }
   if (too_long_)
     return Error{Errc::malformed,

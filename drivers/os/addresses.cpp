@@ -1,12 +1,13 @@
 #include "drivers/os/addresses.h"
 
 #include <ifaddrs.h>
-#include <uv.h>
 
 #include <algorithm>
 #include <array>
 #include <memory>
 #include <set>
+
+#include "reactor/resolver.h"
 
 namespace drivers::os {
 
@@ -16,9 +17,8 @@ std::vector<OwnAddress> own_addresses() {
   const std::unique_ptr<ifaddrs, void (*)(ifaddrs*)> owned{list, freeifaddrs};
   std::vector<OwnAddress> out;
   for (const ifaddrs* one = list; one != nullptr; one = one->ifa_next)
-    if (std::array<char, INET6_ADDRSTRLEN> text{};
-        one->ifa_addr != nullptr && uv_ip_name(one->ifa_addr, text.data(), text.size()) == 0)
-      out.push_back({one->ifa_name, text.data()});
+    if (std::string text = one->ifa_addr ? reactor::ip_text(*one->ifa_addr) : ""; !text.empty())
+      out.push_back({one->ifa_name, std::move(text)});
   return out;
 }
 

@@ -75,6 +75,16 @@ fit_other_systems() {
     ! grep '^lib.*\.so' "$SCRATCH/needs" | grep -Ev '^lib(c|m|gcc_s|stdc\+\+|z|ssl|crypto|curl|uv|systemd|microhttpd|virt|virt-qemu)\.so'
 }
 
+# These libraries have no versions in their symbols, but Debian knows the first release of each symbol.
+need_no_newer_functions() {
+  local needs library
+  [ "$(release_name)" = bookworm ] || return 0
+  needs=$(dpkg-deb --field "$SCRATCH/second/nemuri.deb" Depends | tr ',' '\n')
+  for library in libuv1=1.42 libcurl4=7.76.1 libmicrohttpd12=0.9.72 libvirt0=8.5.0; do # Enterprise Linux 9
+    dpkg --compare-versions "$(sed -n "s/^ *${library%=*} (>= \(.*\))/\1/p" <<<"$needs")" le-nl "${library#*=}" || { echo "$needs"; return 1; }
+  done
+}
+
 are_hardened() {
   local program sign
   for program in nemuri nemuri-agent; do

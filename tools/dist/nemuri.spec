@@ -6,7 +6,7 @@ Version: %{nemuri_version}
 Release: %{nemuri_release}
 Summary: Saves power in a KVM/libvirt cluster (controller)
 License: Apache-2.0 AND MIT AND BSD-3-Clause
-Requires: ipmitool, systemd, (redis or valkey)
+Requires: ipmitool, systemd, (redis >= 7 or valkey)
 
 %description
 nemuri moves idle virtual machines together onto a few hosts, and puts the empty hosts to sleep.

@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "drivers/redis/proxy/proxy_client.h"
+#include "reactor/resolver.h"
 
 namespace drivers::redis {
 
@@ -49,12 +50,6 @@ int port_of(const Fd& listener) {
   socklen_t size = sizeof(own);
   getsockname(listener.get(), reinterpret_cast<sockaddr*>(&own), &size);
   return ntohs(own.sin6_port);
-}
-
-std::string ip_of(const sockaddr_in6& peer) {
-  std::array<char, INET6_ADDRSTRLEN> text{};
-  uv_ip_name(reinterpret_cast<const sockaddr*>(&peer), text.data(), text.size());
-  return text.data();
 }
 
 }  // namespace
@@ -137,7 +132,7 @@ void Proxy::accept_some() {
       listen_again_.start(kListenAgain);
     }
     if (fd < 0) return;
-    const std::string ip = ip_of(peer);
+    const std::string ip = reactor::ip_text(reinterpret_cast<const sockaddr&>(peer));
     make_room(ip);
     anonymous_.emplace_back(*this, fd, ip);
   }
