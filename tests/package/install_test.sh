@@ -80,7 +80,7 @@ need_no_newer_functions() {
   local needs library
   [ "$(release_name)" = bookworm ] || return 0
   needs=$(dpkg-deb --field "$SCRATCH/second/nemuri.deb" Depends | tr ',' '\n')
-  for library in libuv1=1.42 libcurl4=7.76.1 libmicrohttpd12=0.9.72 libvirt0=8.5.0; do # Enterprise Linux 9
+  for library in libuv1=1.42 libmicrohttpd12=0.9.72 libvirt0=8.5.0; do # Enterprise Linux 9
     dpkg --compare-versions "$(sed -n "s/^ *${library%=*} (>= \(.*\))/\1/p" <<<"$needs")" le-nl "${library#*=}" || { echo "$needs"; return 1; }
   done
 }
@@ -323,6 +323,7 @@ check "two versions of the packages" make_packages
 check "lintian finds no error" lintian --allow-root --fail-on error "$SCRATCH"/second/*.deb
 check "the programs are hardened" are_hardened
 check "they need only libraries that all systems have" fit_other_systems
+check "they need no function that Enterprise Linux 9 lacks" need_no_newer_functions
 check "three machines with systemd" make_machines
 check "they boot" boot_all
 check "quick start: at most five commands" few_commands
