@@ -29,7 +29,7 @@ TEST_CASE(
 
 TEST_CASE("failover: a host that does not wake holds nothing up") {
   ServerPool pool{OnFailure::fence};
-  pool.fail(FaultKind::wake_ignored, "h4");
+  pool.fail(FaultKind::wake_never, "h4");
   pool.run.controller().command(actors::input::HostWanted{{"h4"}});
   pool.wait_until(
       [&] { return pool.pool().hosts.at({"h4"}).actor.state() == actors::HostState::faulty; });
