@@ -186,6 +186,14 @@ TEST_CASE("host: reserve: it stays awake though it is empty; one that sleeps is 
   CHECK(why(life.on(kReserve)) == ReasonCode::reserve_wanted);
 }
 
+TEST_CASE("host: a reboot needs no wake, and fails if the host stays away") {
+  HostFixture life = awake_host();
+  CHECK(why(life.on(Needed{.reboot = true})) == ReasonCode::host_reboots);
+  CHECK(life.on(kSuspendNotice).change->to == waking);
+  CHECK(life.after(kRebootTimeout - 1s, Tick{}).effects.empty());
+  CHECK(why(life.after(1s, Tick{})) == ReasonCode::boot_timed_out);
+}
+
 TEST_CASE("host: awake: not put to sleep again before min_awake") {
   HostFixture life = awake_host();
   life.settings.min_awake = 60s;
