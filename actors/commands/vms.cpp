@@ -29,7 +29,7 @@ Accepted until_line(Input input, const VmId& vm, const HostId& host,
 /// Also waits a moment until no other host may have a copy, so that the next command is accepted.
 Watch then_settles(Watch first, const VmId& vm) {
   constexpr reactor::Duration kLongest{3'000};
-  return [=, done_at = std::optional<reactor::Instant>{}](
+  return [=, first = std::move(first), done_at = std::optional<reactor::Instant>{}](
              const Context& context, api::Progress& out) mutable -> Result<bool> {
     if (!done_at) {
       if (auto done = first(context, out); !done.ok() || !done.value()) return done;
