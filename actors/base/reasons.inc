@@ -273,7 +273,7 @@ ROW(declared_dead,
     "counts as dead, so its VMs may start elsewhere; it stays in maintenance; if it returns, type "
     "`nemuri recover {about}`"),
 ROW(not_started, "was not started on {about}: {detail}"),
-ROW(start_asked, "will be started on {about}, as you asked"),
+ROW(start_asked, "will be started on {about}"),
 ROW(autostart_waits,
     "marked for autostart on {about}, but waits up to {0d} until {detail} shows that it does not "
     "run there"),

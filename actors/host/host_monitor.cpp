@@ -6,19 +6,26 @@ namespace actors {
 
 namespace {
 
-constexpr Duration kReadBmcAgain{60'000};
+constexpr Duration kReadBmcAgain{60'000}, kCheckBmc{300'000};
 constexpr Duration kLookAgain{1'000};
 constexpr Duration kTryAgain{15'000};  // longer than a ping, and than the next reading of the BMC
-constexpr std::int64_t kMaxPowerOffs = 3;
+constexpr std::int64_t kMaxPowerOffs = 3, kMaxFailovers = 3;
 
 }  // namespace
 
 HostMonitor::Ask HostMonitor::on(reactor::Instant now, const MonitorFacts& facts) {
   if (!facts.is_silent) silence_.reset();
-  if (!facts.answers) read_at_ = {};
-  if (facts.answers && !facts.trusts_bmc && now >= read_at_) {
-    read_at_ = now + kReadBmcAgain;
+  if (!facts.answers) read_at_.reset();
+  if (facts.answers) repair_ended(now, false);
+  if (facts.answers &&
+      (!read_at_ || now - *read_at_ >= (facts.trusts_bmc ? kCheckBmc : kReadBmcAgain))) {
+    read_at_ = now;
     return Ask::read_power;
+  }
+  if (plan_again_at_ && now >= *plan_again_at_) {
+    plan_again_at_.reset();
+    if (facts.is_dead && facts.may_repair) return Ask::plan_repair;
+    if (facts.is_dead) plan_again_at_ = now + kLookAgain;
   }
   if (!facts.is_silent || !facts.trusts_bmc) return Ask::nothing;
   if (!silence_) {
@@ -44,6 +51,11 @@ HostMonitor::Ask HostMonitor::fence(reactor::Instant now, const MonitorFacts& fa
   ++silence_->power_offs;
   silence_->next = now + kTryAgain;
   return Ask::power_off;
+}
+
+void HostMonitor::repair_ended(reactor::Instant now, bool has_failed) {
+  if (!has_failed || failovers_ >= kMaxFailovers) failovers_ = 0;
+  plan_again_at_ = failovers_ > 0 ? std::optional{now + kLookAgain} : std::nullopt;
 }
 
 // After our first attempt, the host counts as stopped, too.

@@ -10,12 +10,13 @@ namespace actors {
 
 struct MonitorFacts {
   bool answers = false;
-  /// The BMC has said "on" while the host answered in this boot. So a later "off" is news.
+  /// The BMC said "on" when the host last answered in this boot. So a later "off" is news.
   bool trusts_bmc = false;
   bool is_silent = false;    ///< it has VMs, and neither its agent nor its libvirt answers
   bool was_stopped = false;  ///< somebody has begun to shut it down
+  bool is_dead = false;
   bool may_repair = false;
-  bool may_fence = false;  ///< the settings allow it, and most other hosts answer
+  bool may_fence = false;  ///< the settings allow it, and the other hosts answer
   Duration may_boot{};     ///< it may be booting, which takes so long
 };
 
@@ -30,9 +31,14 @@ class HostMonitor {
   void power_read(std::optional<ports::Power> power);
   /// Call this when Ask::ping has got no answer, and a VM of the host could start elsewhere.
   Ask fence(reactor::Instant now, const MonitorFacts& facts);
+  void failover_begun() { ++failovers_; }
+  /// After a failed failover, other hosts may do better.
+  void repair_ended(reactor::Instant now, bool has_failed);
   /// True if people have not heard this during the present silence.
   bool is_news(const Reason& why);
-  reactor::Instant due() const { return silence_ ? silence_->next : reactor::Instant::max(); }
+  reactor::Instant due() const {
+    return silence_ ? silence_->next : plan_again_at_.value_or(reactor::Instant::max());
+  }
   /// How long the host has been silent. None: it is not.
   std::optional<Duration> silent_for(reactor::Instant now) const {
     return silence_ ? std::optional{now - silence_->since} : std::nullopt;
@@ -40,6 +46,7 @@ class HostMonitor {
 
   static void fields(auto& archive, auto& self) {
     archive("silence", self.silence_)("read_at", self.read_at_);
+    archive("failovers", self.failovers_)("plan_again_at", self.plan_again_at_);
   }
 
  private:
@@ -58,7 +65,9 @@ class HostMonitor {
   bool must_fence(reactor::Instant now, const MonitorFacts& facts) const;
 
   std::optional<Silence> silence_;
-  reactor::Instant read_at_{};  ///< the BMC of a host that answers is not read before this time
+  std::optional<reactor::Instant> read_at_;  ///< the BMC, since the host answers
+  std::int64_t failovers_ = 0;               ///< in a row
+  std::optional<reactor::Instant> plan_again_at_;
 };
 
 }  // namespace actors

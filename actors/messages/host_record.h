@@ -84,7 +84,7 @@ class HostRecord {
   bool is_dead() const { return dead_.value_or(false); }
   void set_dead(bool dead) { dead_ = dead; }
 
-  /// True if the BMC has said "on" while the host answered in its last boot.
+  /// True if the BMC said "on" when it was last read while the host answered in its last boot.
   bool trusts_bmc() const { return boot_ && bmc_boot_ == boot_; }
   void trust_bmc(bool trusts) { bmc_boot_ = trusts ? boot_ : std::nullopt; }
 

@@ -224,6 +224,7 @@ void Alerts::take_migration(Instant now, const Change& change) {
 // A retry makes a faulty host `asleep`, `waking` or `unreachable`, so the alert continues.
 void Alerts::take_host(Instant now, const Change& change) {
   const ReasonCode code = change.reason.code;
+  if (code == host_fenced) raise(AlertKind::faulty, change, now, now);
   if (code == host_not_ready) raise(AlertKind::not_ready, change, now, now);
   if (code == host_ready || code == host_tried_again)
     clear(AlertKind::not_ready, change.id, change.reason);

@@ -20,15 +20,18 @@ bool had_vms(const Host& host) {
                                        (is_new && actor.info() && !actor.info()->vms.empty()));
 }
 
-// Otherwise the network, the power of the whole pool or this controller is the likelier cause.
-bool do_most_others_answer(const Pool& pool, const Host& host) {
+// True if most other hosts answer, and all that have VMs. Otherwise a switch, the power of the
+// whole pool or this controller is the likelier cause.
+bool has_failed_alone(const Pool& pool, const Host& host) {
   std::int64_t lead = 0;
   for (const auto& [id, other] : pool.hosts) {
     const HostActor& actor = other.actor;
     const bool is_off = actor.state() == HostState::switched_off || actor.in_maintenance() ||
                         actor.power().reads_off() ||
                         (actor.state() == HostState::asleep && !why_may_be_on(other));
-    if (&other != &host) lead += actor.answers() ? 1 : is_off && !had_vms(other) ? 0 : -1;
+    if (&other == &host) continue;
+    if (!actor.connected() && had_vms(other)) return false;
+    lead += actor.answers() ? 1 : is_off ? 0 : -1;
   }
   return lead > 0;
 }
@@ -42,7 +45,7 @@ bool awaits_failover(const TurnContext& context, const PoolGuard& guard, const H
   const Pool& pool = context.pool;
   return actor.state() == HostState::asleep && is_watched(pool, host) && had_vms(host) &&
          actor.record().trusts_bmc() && context.now - actor.since() < kFailoverBegins &&
-         !pauses(pool) && (!guard.synced() || do_most_others_answer(pool, host));
+         !pauses(pool) && (!guard.synced() || has_failed_alone(pool, host));
 }
 
 void HostFailures::reconcile(Host& host) {
@@ -55,8 +58,9 @@ void HostFailures::reconcile(Host& host) {
   if (pool_.settings.power.on_failure == OnFailure::fence &&
       host.actor.state() == HostState::unreachable &&
       host.monitor.silent_for(context_.now) > HostMonitor::kFenceAfter &&
-      !do_most_others_answer(pool_, host))
-    say(host, {.code = ReasonCode::not_fenced, .detail = "too few other hosts answer"});
+      !has_failed_alone(pool_, host))
+    say(host, {.code = ReasonCode::not_fenced,
+               .detail = "other hosts are silent, too, or no other host is awake"});
 }
 
 // After a power cut of the whole pool, a host that this controller has never heard may still boot.
@@ -69,10 +73,11 @@ MonitorFacts HostFailures::facts(const Host& host) const {
       had_vms(host) &&
       context_.now - std::max(actor.heard_at(), context_.reads_since) >= power.unreachable_after;
   out.was_stopped = actor.record().last_power() == LastPower::switched_off;
+  out.is_dead = actor.record().is_dead();
   out.may_repair = guard_.synced() && !pool_.repair && !pauses(pool_);
   out.may_fence = out.is_silent && power.on_failure == OnFailure::fence && guard_.may_act() &&
                   actor.state() == HostState::unreachable && !actor.in_maintenance() &&
-                  do_most_others_answer(pool_, host);
+                  has_failed_alone(pool_, host);
   if (!actor.power().heard_once()) out.may_boot = actor.profile().up_takes;
   return out;
 }
@@ -114,16 +119,20 @@ void HostFailures::take(const input::PowerOffFailed& event) {
 // If no VM would start, the host is better left as it is.
 void HostFailures::take(const input::RepairPlanned& event) {
   Host* host = pool_.find(event.host);
-  if (!host || !is_watched(pool_, *host) || !facts(*host).is_silent || pool_.repair) return;
+  if (!host || !is_watched(pool_, *host) || pool_.repair) return;
+  const MonitorFacts now = facts(*host);
+  if (!now.is_silent && !now.is_dead) return;
   const RepairPlan& plan = event.plan;
-  if (!plan.declares_dead || std::ranges::none_of(plan.vms, &VmRepair::boots)) {
-    const bool has_vm = plan.declares_dead && !plan.vms.empty();
+  const bool is_dead = plan.declares_dead || now.is_dead;
+  if (!is_dead || std::ranges::none_of(plan.vms, &VmRepair::boots)) {
+    const bool has_vm = is_dead && !plan.vms.empty();
     return say(*host, {ReasonCode::no_failover,
                        {},
                        event.host.text,
                        has_vm ? plan.vms.front().why : plan.host.value_or("")});
   }
-  if (event.as_if_off) return carry_out(*host, host->monitor.fence(context_.now, facts(*host)));
+  if (event.as_if_off) return carry_out(*host, host->monitor.fence(context_.now, now));
+  host->monitor.failover_begun();
   host->actor.report(
       context_.host_context(),
       {ReasonCode::failover_begun, {std::ranges::count_if(plan.vms, &VmRepair::boots)}});

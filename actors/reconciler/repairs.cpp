@@ -31,8 +31,9 @@ RepairFacts Repairs::facts() const {
   for (const HostId& id : pool_.repair->needs_now()) {
     const Host* host = pool_.find(id);
     if (host && host->actor.connected() && (!boots || host->actor.answers())) continue;
-    const bool may_come = host && (is_usable(host->actor.state()) ||
-                                   context_.now - host->actor.since() < Repair::kStepTimeout);
+    const bool may_come = host && host->actor.state() != HostState::faulty &&
+                          (is_usable(host->actor.state()) ||
+                           context_.now - host->actor.since() < Repair::kStepTimeout);
     (may_come ? out.awaited : out.silent) = id;
   }
   if (!vm) return out;
@@ -66,6 +67,10 @@ void Repairs::tell(const RepairEvent& event) {
   for (const VmRepair& left : pool_.repair->vms())
     leave_behind(left);
   context_.report_pool(*outcome.end);
+  if (Host* host = pool_.find(pool_.repair->saved().plan.question.host.value_or(HostId{}))) {
+    host->monitor.repair_ended(context_.now, outcome.end->code == ReasonCode::repair_failed);
+    context_.touch(*host);
+  }
   progressed(std::exchange(pool_.repair, std::nullopt)->vms());
 }
 

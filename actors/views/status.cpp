@@ -368,8 +368,7 @@ std::optional<std::string> without_failover(const Pool& pool,
     if (pool.vms.contains(vm) && !kept.summary.tie.empty() && ++count <= kNamed)
       names += "; " + vm_word(kept.name, vm) + " " + kept.summary.tie;
   if (count == 0) return std::nullopt;
-  return "host.on_failure does not cover " + std::to_string(count) +
-         " of the VMs, because a dead host takes their files along" + names;
+  return "host.on_failure does not cover " + std::to_string(count) + " of the VMs" + names;
 }
 
 api::Meters meters_of(Instant now, const EnergyAccounts& accounts) {

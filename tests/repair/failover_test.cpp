@@ -38,6 +38,17 @@ TEST_CASE("failover: a host that does not wake holds nothing up") {
   CHECK(pool.places() == "a2c3");
 }
 
+TEST_CASE("failover: if the chosen host does not wake, another one takes the VM") {
+  ServerPool pool{OnFailure::restart};
+  pool.run.controller().command(actors::input::MaintenanceAsked{{"h2"}});
+  pool.fail(FaultKind::wake_never, "h4");
+  pool.fail(FaultKind::host_dead, "h1");
+  pool.wait_for(ReasonCode::failover_begun);
+  pool.run.controller().command(actors::input::MaintenanceAsked{{"h2"}, false});
+  pool.wait(4min);
+  CHECK(pool.places() == "a2c3");
+}
+
 TEST_CASE("failover: a pause holds it up") {
   ServerPool pool{OnFailure::restart};
   pool.run.controller().command(
@@ -83,6 +94,12 @@ TEST_CASE("failover: no host loses its power, and no VM runs twice") {
     pool.cut_off("h1");
     pool.cut_off("h3");
   }
+  SUBCASE("half of the hosts are cut off") {
+    pool.run.controller().command(actors::input::HostWanted{{"h4"}});
+    pool.wait(5min);
+    pool.cut_off("h1");
+    pool.cut_off("h3");
+  }
   SUBCASE("its address answers") {
     pool.fail(FaultKind::agent_dead, "h1");
     pool.fail(FaultKind::libvirtd_killed, "h1");
@@ -105,8 +122,14 @@ TEST_CASE("failover: no host loses its power, and no VM runs twice") {
   CHECK(pool.places() == "a1b1c3");
 }
 
-TEST_CASE("failover: a BMC that has never said \"on\" proves nothing") {
-  ServerPool pool{OnFailure::restart, {{FaultKind::bmc_stale, {"h1"}, 0s, 1h}}};
+TEST_CASE("failover: a BMC that said \"off\" while its host answered proves nothing") {
+  Duration since{};
+  SUBCASE("from the start") {}
+  SUBCASE("later") {
+    since = 1min;
+  }
+  ServerPool pool{OnFailure::restart, {{FaultKind::bmc_stale, {"h1"}, since, 1h}}};
+  pool.wait(since * 5);
   CHECK(actors::status_of(pool.now, pool.run.reconciler()).warnings.size() == 1);
   pool.cut_off("h1");
   pool.wait(10min);
