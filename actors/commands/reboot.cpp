@@ -143,8 +143,11 @@ reactor::Result<api::RebootStatus> reboot_status(const Context& context) {
   api::RebootStatus out{reboot.plan(), reboot.activity()};
   if (!reboot.current()) return out;
   if (const auto host = context.pool.hosts.find(*reboot.current());
-      host != context.pool.hosts.end() && out.plan.step == RebootStep::drain)
-    add_what_is_left(context, host->second, out.waits_for);
+      host != context.pool.hosts.end()) {
+    if (out.plan.step == RebootStep::drain) add_what_is_left(context, host->second, out.waits_for);
+    const Rejection* not_ready = host->second.actor.rejections().why_not_ready();
+    if (not_ready && out.plan.step == RebootStep::check) out.waits_for.push_back(not_ready->why);
+  }
   if (const auto waits = pool_waits(context.now, context.reconciler))
     out.waits_for.push_back(waits->why);
   if (context.pool.settings.dry_run) out.waits_for.emplace_back("the end of the dry run");

@@ -134,7 +134,7 @@ Reason RollingReboot::why_stopped() const {
 }
 
 std::string RollingReboot::activity() const {
-  constexpr std::array kWords{"wakes", "is emptied", "waits for the command", "reboots",
+  constexpr std::array kWords{"is next", "is emptied", "waits for the command", "reboots",
                               "is checked"};
   if (plan_.step == RebootStep::stopped) return to_text(why_stopped());
   if (!current()) return {};

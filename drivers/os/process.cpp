@@ -7,6 +7,8 @@
 #include <cerrno>
 #include <csignal>
 #include <cstring>
+#include <filesystem>
+#include <sstream>
 #include <utility>
 
 #include "drivers/os/words.h"
@@ -133,6 +135,15 @@ void Process::signal(int signum) const {
   } else {
     kill(held_->pid, signum);
   }
+}
+
+bool can_run(const std::string& program) {
+  if (program.find('/') != std::string::npos) return access(program.c_str(), X_OK) == 0;
+  const char* path = std::getenv("PATH");
+  std::istringstream folders{path != nullptr ? path : "/usr/bin"};
+  for (std::string folder; std::getline(folders, folder, ':');)
+    if (access((std::filesystem::path{folder} / program).c_str(), X_OK) == 0) return true;
+  return false;
 }
 
 }  // namespace drivers::os

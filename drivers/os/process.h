@@ -50,4 +50,7 @@ class Process {
   Held* held_ = nullptr;  ///< lives until libuv has closed its handle
 };
 
+/// `program`: a path, or a name in PATH.
+bool can_run(const std::string& program);
+
 }  // namespace drivers::os

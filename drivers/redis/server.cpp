@@ -83,14 +83,6 @@ void check_pid(Connection& connection, pid_t pid, Done<Unit> done) {
   });
 }
 
-bool is_in_path(const std::string& program) {
-  const char* path = std::getenv("PATH");
-  std::istringstream folders{path != nullptr ? path : "/usr/bin"};
-  for (std::string folder; std::getline(folders, folder, ':');)
-    if (access((std::filesystem::path{folder} / program).c_str(), X_OK) == 0) return true;
-  return false;
-}
-
 // Nobody can log in as `default`, but it needs all rights. Redis 7.0 checks them when it reads its
 // append-only file. Without them, it drops what scripts wrote with more than one command, and
 // reports that only in its log (redis/redis#14541).
@@ -109,7 +101,7 @@ Error cannot_open(const std::string& path) {
 // program of redis-tools, so nemuri's package has its own link.
 std::string server_program() {
   for (const char* program : {"redis-server", "valkey-server", "/usr/libexec/nemuri/redis-server"})
-    if (is_in_path(program)) return program;
+    if (os::can_run(program)) return program;
   return "redis-server";
 }
 

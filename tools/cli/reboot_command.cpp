@@ -1,15 +1,20 @@
 // nemuri reboot. The controller drives the steps. This client prints them, and runs the operator's
 // command when a host waits for it. It outlives a restart of the controller.
+#include <fcntl.h>
 #include <fmt/ranges.h>
 #include <spawn.h>
+#include <sys/file.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include <csignal>
 #include <cstring>
+#include <filesystem>
 #include <thread>
 
+#include "drivers/os/process.h"
 #include "drivers/os/words.h"
+#include "reactor/fd.h"
 #include "tools/base/wall_clock.h"
 #include "tools/cli/operation.h"
 
@@ -24,7 +29,8 @@ using namespace std::chrono_literals;
 constexpr auto kControllerReturns = 3min;  // an upgrade restarts it
 constexpr auto kAnswerTakes = 30s;
 
-/// Returns why the command has failed. Empty: it has succeeded. It has the operator's terminal.
+/// Returns why the command has failed. Empty: it has succeeded. It has the operator's terminal, so
+/// Ctrl-C ends it, and this program lives to report that.
 std::string run_for_host(const std::vector<std::string>& command, const actors::HostId& host,
                          reactor::Duration timeout) {
   setenv("NEMURI_HOST", host.text.c_str(), 1);
@@ -33,14 +39,21 @@ std::string run_for_host(const std::vector<std::string>& command, const actors::
                                      drivers::os::c_words(command).data(), environ);
       error != 0)
     return "cannot run " + command[0] + ": " + std::strerror(error);
+  const auto on_interrupt = std::signal(SIGINT, SIG_IGN);
   const auto end = std::chrono::steady_clock::now() + timeout;
   int status = 0;
-  for (; waitpid(child, &status, WNOHANG) == 0; std::this_thread::sleep_for(100ms)) {
-    if (std::chrono::steady_clock::now() < end) continue;
-    kill(child, SIGTERM);
-    return "the command has not ended within " + actors::age_text(timeout) + " (--timeout)";
+  bool is_late = false;
+  while (!is_late && waitpid(child, &status, WNOHANG) == 0) {
+    is_late = std::chrono::steady_clock::now() >= end && kill(child, SIGTERM) == 0;
+    std::this_thread::sleep_for(100ms);
   }
-  if (WIFSIGNALED(status)) return fmt::format("the command ended by signal {}", WTERMSIG(status));
+  std::signal(SIGINT, on_interrupt);
+  const std::string goes_on = ", and its work may go on there";
+  if (is_late)
+    return "the command has not ended within " + actors::age_text(timeout) + " (--timeout)" +
+           goes_on;
+  if (WIFSIGNALED(status))
+    return fmt::format("the command ended by signal {}{}", WTERMSIG(status), goes_on);
   return status == 0 ? ""
                      : fmt::format("the command ended with exit status {}", WEXITSTATUS(status));
 }
@@ -128,6 +141,15 @@ int reboot(const RebootOptions& options, const std::vector<std::string>& command
           std::array{!options.hosts.empty(), options.all, options.resumes, options.cancels},
           true) != 1)
     return fail("reboot", "name hosts, or give one of --all, --continue and --cancel", kBadUsage);
+  if (!command.empty() && !drivers::os::can_run(command[0]))
+    return fail("reboot", "cannot run " + command[0] + ": no such program", kBadUsage);
+  // The command inherits this lock, so that nothing reboots a host while a part of it lives on.
+  const auto folder = std::filesystem::absolute(command_socket(options.socket)).parent_path();
+  const reactor::Fd lock{open(folder.c_str(), O_RDONLY | O_DIRECTORY)};
+  if (!options.cancels && flock(lock.get(), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
+    return fail("reboot",
+                "another `nemuri reboot`, or a part of its command, still runs; `fuser -v " +
+                    folder.string() + "` shows it");
   return RebootClient{options, command}.run();
 }
 

@@ -173,7 +173,8 @@ void add_reboot(CLI::App& app, int& exit_code, const std::vector<std::string>& p
       "          nemuri reboot --all -- ./upgrade.sh\n"
       "nemuri wakes each host, empties it, runs your command with the host's name in NEMURI_HOST, "
       "reboots it, and checks its storage. It stops at the first host that fails.\n"
-      "Ctrl-C ends only this program. The next host that needs the command then waits.");
+      "Ctrl-C interrupts your command while it runs. Otherwise it ends only this program, and the "
+      "next host that needs the command waits.");
   add_host_names(command, options->hosts, "Names of hosts");
   command.add_flag("--all", options->all,
                    "All hosts that serve no storage, and are not in maintenance");
