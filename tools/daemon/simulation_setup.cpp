@@ -15,7 +15,13 @@ using reactor::Result;
 std::optional<drivers::sim::Scenario> load_simulation(const RunOptions& options) {
   const std::string file = sim::scenario_file(options.simulate);
   auto loaded = drivers::sim::load_scenario(file);
-  if (auto* scenario = std::get_if<drivers::sim::Scenario>(&loaded)) return std::move(*scenario);
+  if (auto* scenario = std::get_if<drivers::sim::Scenario>(&loaded)) {
+    if (std::ranges::count(scenario->faults, drivers::sim::FaultKind::controller_killed,
+                           &drivers::sim::Fault::kind) == 0)
+      return std::move(*scenario);
+    std::fprintf(stderr, "%s: only `nemuri sim` can play controller_killed\n", file.c_str());
+    return std::nullopt;
+  }
   const auto& faults = std::get<drivers::config::Faults>(loaded);
   std::fprintf(stderr, "%s\n", drivers::config::to_text(faults, file).c_str());
   return std::nullopt;
