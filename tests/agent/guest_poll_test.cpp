@@ -62,7 +62,7 @@ TEST_CASE_FIXTURE(PolledGuest, "guest poll: after a change it asks for some seco
 }
 
 TEST_CASE_FIXTURE(PolledGuest, "guest poll: without a new report, the old one grows older") {
-  run(60, 0);
+  run(180, 0);
   SUBCASE("libvirt hangs") {
     answers = false;
   }
