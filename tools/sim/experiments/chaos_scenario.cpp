@@ -170,10 +170,20 @@ void fail_hosts(Random random, Scenario& out) {
       random.chance(400) ? actors::OnFailure::restart : actors::OnFailure::fence;
   const Duration first = ms(random, 5'000, 60'000);
   const bool cuts_most = random.chance(200);
+  const bool fails_alone = !cuts_most && random.chance(700);
+  const auto victim = std::ranges::find_if(out.hosts, [&](const HostModel& host) {
+    return !host.s3 && std::ranges::count(out.vms, host.plan.name, &VmModel::on) > 0;
+  });
+  if (fails_alone && victim != out.hosts.end()) {
+    victim->plan.reads_power = true;
+    for (HostModel& host : out.hosts)
+      host.plan.may_sleep &= host.asleep;  // a fence needs other hosts that answer
+  }
   for (const HostModel& host : out.hosts) {
-    if (!random.chance(cuts_most ? 800 : host.asleep ? 0 : 300)) continue;
+    const int per_mille = cuts_most ? 800 : host.asleep ? 0 : 300;
+    if (fails_alone ? &host != std::to_address(victim) : !random.chance(per_mille)) continue;
     const std::int64_t how = cuts_most ? 2 : random.between(0, 3);
-    const Duration at = cuts_most ? first : first + ms(random, 0, 30'000);
+    const Duration at = cuts_most || fails_alone ? first : first + ms(random, 0, 30'000);
     const auto kinds = how == 0 ? std::vector{host_dead}
                        : how == 1
                            ? std::vector{host_crash}
