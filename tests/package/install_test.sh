@@ -34,6 +34,7 @@ trap 'exit 130' INT TERM
 fail() {
   echo "FAILED  $*"
   tail -n 40 "$LOG"
+  for name in "${!INIT[@]}"; do on "$name" 'hostname; virsh list --all; tail -n 5 /var/log/libvirt/qemu/vm1.log'; done
   [ -z "${INIT[srv1]:-}" ] || on srv1 'nemuri status; timeout 2 nemuri tail --since 10m; journalctl -n 60 --no-pager -u "nemuri*"'
   exit 1
 }
@@ -407,6 +408,7 @@ check "srv2 sleeps after the recovery" eval "on srv1 'virsh -c \$(nemuri uri) de
 check "no removal while a fault in conf.yaml keeps hosts asleep" on srv1 'echo "typo: 1" >>/etc/nemuri/conf.yaml
   dpkg -r nemuri 2>&1 | grep "cannot wake"; sed -i /^typo/d /etc/nemuri/conf.yaml'
 check "the controller still runs" soon shows "^srv2 .* asleep "
+check "the VM has not moved" vm_still_runs
 check "remove" on srv1 'apt-get remove -y nemuri nemuri-agent'
 check "srv2 was woken" on srv1 "ping -c 1 -w 20 10.0.0.2"
 check "libvirt's port is closed, and its certificates are gone" on srv1 '! ss -ltn | grep :16514 && ! ls /etc/pki/libvirt/*.pem'
