@@ -39,6 +39,14 @@ int refuse_long_lists(SSL* ssl, int* /*alert*/, void* /*argument*/) {
   return SSL_CLIENT_HELLO_SUCCESS;
 }
 
+// This reads the message, because OpenSSL 3.2 has renumbered the values of SSL_get_state().
+void refuse_key_update(int is_sent, int /*version*/, int type, const void* message,
+                       std::size_t size, SSL* ssl, void* /*argument*/) {
+  if (is_sent == 0 && type == SSL3_RT_HANDSHAKE && size > 0 &&
+      *static_cast<const unsigned char*>(message) == SSL3_MT_KEY_UPDATE)
+    SSL_set_shutdown(ssl, SSL_RECEIVED_SHUTDOWN);
+}
+
 Error no_certificate(const std::string& path) {
   return {Errc::malformed, path + ": no certificate; delete this file, and nemuri makes a new one"};
 }
@@ -83,10 +91,7 @@ Result<TlsContext> tls_of_server(const std::string& path) {
   SSL_CTX_set1_sigalgs_list(tls.get(), "ecdsa_secp256r1_sha256");
   SSL_CTX_set_client_hello_cb(tls.get(), refuse_long_lists, nullptr);
   SSL_CTX_set_num_tickets(tls.get(), 0);
-  SSL_CTX_set_info_callback(tls.get(), [](const SSL* ssl, int, int) {
-    if (SSL_get_state(ssl) == TLS_ST_SR_KEY_UPDATE)
-      SSL_set_shutdown(const_cast<SSL*>(ssl), SSL_RECEIVED_SHUTDOWN);
-  });
+  SSL_CTX_set_msg_callback(tls.get(), refuse_key_update);
   if (SSL_CTX_use_certificate_chain_file(tls.get(), path.c_str()) != 1 ||
       SSL_CTX_use_PrivateKey_file(tls.get(), path.c_str(), SSL_FILETYPE_PEM) != 1)
     return no_certificate(path);
