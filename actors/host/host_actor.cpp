@@ -274,8 +274,8 @@ void HostActor::wake_failed(const HostContext& context, std::int64_t attempt, st
 
 // An unknown power state causes a wake, and a dry run wakes no host.
 void HostActor::power_read(const HostContext& context, std::optional<ports::Power> power) {
-  if (const bool on = power == ports::Power::on; power && answers() && on != record_.trusts_bmc())
-    edit_record().trust_bmc(on);
+  if (const bool on = power == ports::Power::on; power && answers() && on != record_.bmc_is_right())
+    edit_record().check_bmc(on);
   if (power || !context.settings.dry_run) tell(context, PowerRead{power});
 }
 

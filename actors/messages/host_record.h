@@ -84,9 +84,15 @@ class HostRecord {
   bool is_dead() const { return dead_.value_or(false); }
   void set_dead(bool dead) { dead_ = dead; }
 
-  /// True if the BMC said "on" when it was last read while the host answered in its last boot.
-  bool trusts_bmc() const { return boot_ && bmc_boot_ == boot_; }
-  void trust_bmc(bool trusts) { bmc_boot_ = trusts ? boot_ : std::nullopt; }
+  /// Whether the BMC said "on" when the host last answered. None: it was not read in this boot.
+  std::optional<bool> bmc_is_right() const {
+    return bmc_boot_ == boot_ ? bmc_is_right_ : std::nullopt;
+  }
+  bool trusts_bmc() const { return bmc_is_right() == true; }
+  void check_bmc(bool is_right) {
+    bmc_boot_ = boot_;
+    bmc_is_right_ = is_right;
+  }
 
   /// An operator works on the host: no VM moves there, and nemuri neither wakes nor suspends it.
   void maintain(bool on, std::optional<reactor::Instant> until) {
@@ -136,6 +142,7 @@ class HostRecord {
     archive("duties", self.duties_)("sleep_mode", self.mode_)("sleep_took", self.sleep_took_);
     archive("slept_at", self.slept_at_)("alarm_works", self.alarm_works_);
     archive("probe_vms", self.probe_vms_)("dead", self.dead_)("bmc_boot", self.bmc_boot_);
+    archive("bmc_is_right", self.bmc_is_right_);
   }
 
  private:
@@ -154,6 +161,7 @@ class HostRecord {
   std::optional<reactor::Instant> maintenance_until_;
   std::optional<std::string> machine_, duties_;
   std::optional<BootId> boot_, bmc_boot_;
+  std::optional<bool> bmc_is_right_;
   std::optional<ports::SleepMode> mode_;
   std::optional<RecentTimes> sleep_took_;
   std::optional<std::vector<VmId>> probe_vms_;

@@ -190,6 +190,7 @@ HostFacts host_facts(const Knowledge& known, const HostId& id, std::optional<por
   if (!pool.hosts.contains(id)) return {.name = id.text, .wakes = true};  // a reload removed it
   const Host& host = pool.hosts.at(id);
   const HostState state = host.actor.state();
+  if (power == ports::Power::off && host.actor.record().bmc_is_right() == false) power.reset();
   const auto sampled = host.load.sampled_at();
   const bool gave_suspend_notice = host.actor.info() &&
                                    host.actor.record().last_power() != LastPower::may_be_on &&

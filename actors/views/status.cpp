@@ -222,7 +222,7 @@ std::vector<std::string> warnings_of(const Pool& pool) {
     std::string why = why_no_failover(pool, *host);
     if (why.empty() && host->actor.answers() && !host->actor.record().trusts_bmc() &&
         !pool.settings.dry_run)
-      why = "its BMC has not said yet that it is on";
+      why = "its BMC does not say that it is on";
     if (pool.settings.power.on_failure != OnFailure::alert && !why.empty())
       out.push_back("host.on_failure does not cover " + host->name().text + ": " + why);
     if (host->actor.may_sleep() && host->actor.record().sleeps() == 0 && info && info->facts &&

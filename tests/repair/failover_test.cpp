@@ -133,8 +133,10 @@ TEST_CASE("failover: a BMC that said \"off\" while its host answered proves noth
   CHECK(actors::status_of(pool.now, pool.run.reconciler()).warnings.size() == 1);
   pool.cut_off("h1");
   pool.wait(10min);
+  pool.run.recover({{}, "h1"}, {});
+  pool.wait(1min);
   CHECK(pool.places() == "a1b1c3");
-  CHECK(pool.said[ReasonCode::failover_begun] == 0);
+  CHECK(pool.said[ReasonCode::declared_dead] == 0);
 }
 
 TEST_CASE("failover: a VM that fits nowhere raises an alert") {

@@ -131,7 +131,8 @@ std::vector<Fault> draw_faults(Random random, std::int64_t rate, const Scenario&
   return out;
 }
 
-actors::api::Recover draw_recover(Random& random, const World& world, const actors::Pool& pool) {
+actors::api::Recover draw_recover(Random& random, const World& world, const Faults& faults,
+                                  const actors::Pool& pool) {
   const auto any_host = [&] { return random.pick(world.hosts()).model.plan.name; };
   std::vector names{any_host().text};
   for (const auto& [id, host] : pool.hosts)
@@ -142,8 +143,9 @@ actors::api::Recover draw_recover(Random& random, const World& world, const acto
   actors::api::Recover out{{}, random.pick(names), {.host_is_off = random.chance(500)}};
   if (const auto host = world.find(actors::HostId{out.name})) {
     const Host& there = world.hosts()[*host];
-    out.options.host_is_off &=
-        there.power == HostPower::off || there.model.s3 || there.model.plan.reads_power;
+    const bool bmc_objects = (there.model.s3 || there.model.plan.reads_power) &&
+                             !faults.now(FaultKind::bmc_stale, there.model.plan.name);
+    out.options.host_is_off &= there.power == HostPower::off || bmc_objects;
     return out;
   }
   if (random.chance(300)) out.options.keep = any_host();

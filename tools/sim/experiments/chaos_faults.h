@@ -5,6 +5,7 @@
 
 #include "actors/api/requests.h"
 #include "actors/pool/pool.h"
+#include "drivers/sim/faults.h"
 #include "drivers/sim/world.h"
 #include "reactor/random.h"
 
@@ -32,6 +33,6 @@ std::vector<sim::ManualAction> draw_deeds(reactor::Random random, std::int64_t r
 /// are random, so most of their claims are wrong. But no host that runs is said to be off unless
 /// a BMC can contradict that.
 actors::api::Recover draw_recover(reactor::Random& random, const sim::World& world,
-                                  const actors::Pool& pool);
+                                  const sim::Faults& faults, const actors::Pool& pool);
 
 }  // namespace experiments

@@ -116,7 +116,7 @@ std::string Simulation::reboot(const actors::api::Reboot& request) {
 void Simulation::play_operator(reactor::Random random) {
   const Duration reads = ms(random, 0, 3'000), pause = ms(random, 500, 6'000);
   if (loop_.now() < recover_until_)
-    recover(draw_recover(random, models_.world(), reconciler().pool()), reads);
+    recover(draw_recover(random, models_.world(), models_.faults(), reconciler().pool()), reads);
   if (loop_.now() < reboot_until_) play_reboot(random);
   if (loop_.now() >= operator_until_) clear_up();
   loop_.after(pause, [=, this] { play_operator(random); });
