@@ -170,7 +170,7 @@ class Assessor {
   // The next VM of the same host must not count on this memory.
   void reserve(const Case& one) {
     for (const RepairStep& step : one.verdict.steps) {
-      const auto* needs = step.action == RepairAction::create ? needs_of(one) : nullptr;
+      const auto* needs = step.boots() ? needs_of(one) : nullptr;
       HostView* view = needs ? view_of(step.host) : nullptr;
       if (!view) continue;
       view->memory = view->memory + needs->memory;

@@ -137,17 +137,19 @@ std::optional<Verdict> Planner::why_not_new(const Copy* best,
       vm_.name);
 }
 
-// A VM starts only when its other definitions are gone. But a VM that stays off gets its new
-// definition first, if it can, so that a failure loses nothing.
+// A VM starts only when its other definitions are gone. But it gets its new definition first, if it
+// can, so that a failure loses nothing.
 Verdict Planner::use_new(const Copy* best, const std::optional<HostId>& to, Verdict out,
                          bool starts) const {
   if (const auto no = why_not_new(best, to)) return *no;
-  const RepairStep step{starts ? RepairAction::create : RepairAction::define, *to,
-                        best ? best->host : HostId{}};
-  const bool first = !starts && !find_on(all_, to);
-  if (first) out.steps.push_back(step);
+  const HostId from = best ? best->host : HostId{};
+  const bool first = !find_on(all_, to) && (!starts || !all_.empty());
+  if (first) out.steps.push_back({RepairAction::define, *to, from});
   out = undefine_all_but(nullptr, std::move(out));
-  if (!first && !out.refused) out.steps.push_back(step);
+  if (out.refused) return out;
+  if (!first)
+    out.steps.push_back({starts ? RepairAction::create : RepairAction::define, *to, from});
+  if (first && starts) out.steps.push_back({RepairAction::start, *to});
   return out;
 }
 
