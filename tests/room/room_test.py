@@ -208,7 +208,16 @@ class Room(unittest.TestCase):
         room("wait", "srv2")
         self.assertNotEqual(on("srv2", "cat /proc/sys/kernel/random/boot_id"), boot)
         self.runs_well_on("srv1")
-        on("srv1", "nemuri migrate vm1 srv2; nemuri inhibit --end srv2")
+
+    # Only a guest that has booted under QEMU 7.2 can go to srv2. So this comes before vm1 boots on srv1.
+    def test_6_an_overload_moves_it(self):
+        set_cores = "sed -i 's/^capacity-cores = .*/capacity-cores = {}/' /etc/nemuri/agent.ini; systemctl restart nemuri-agent"
+        room("order", "srv1", "vm1", "load", "100", "1")
+        on("srv1", set_cores.format(0.3))
+        begun = self.said(actor="vm", name="vm1", text="srv1 is overloaded")
+        self.said(begun, actor="migration", name="vm1", to="complete")
+        self.runs_well_on("srv2")
+        on("srv1", set_cores.format(4) + "; nemuri inhibit --end srv2")
 
     def test_7_the_vm_of_a_dead_host_waits_for_its_nfs_lock_and_starts(self):
         soon(lambda: "does not cover" not in on("srv1", "nemuri status"), "nemuri trusts the BMCs")
@@ -238,20 +247,12 @@ class Room(unittest.TestCase):
         self.assertIn("pool default: paused", on("srv1", "nemuri status"))
         self.assertEqual(on("srv2", "systemctl is-active nemuri-firewall"), "active\n")
 
-    def test_9_an_overload_moves_it(self):
-        room("order", "srv1", "vm1", "load", "100", "1")
-        on("srv1", "sed -i 's/^capacity-cores = .*/capacity-cores = 0.3/' /etc/nemuri/agent.ini")
-        on("srv1", "systemctl restart nemuri-agent; nemuri pool resume")
-        begun = self.said(actor="vm", name="vm1", text="srv1 is overloaded")
-        self.said(begun, actor="migration", name="vm1", to="complete")
-        self.runs_well_on("srv2")
-
     def test_9_postcopy_works_where_only_qemu_has_userfaultfd(self):
         self.assertEqual(on("srv1", "sysctl -n vm.unprivileged_userfaultfd"), "0\n")
-        on("srv1", "nemuri pool pause")
+        room("guest", "srv2", "vm2")
         on("srv2", "virsh migrate --live --p2p --postcopy --timeout 1 --timeout-postcopy --migrateuri tcp://10.77.0.1 "
-                   "vm1 qemu+tls://10.77.0.1/system")
-        self.assertEqual(on("srv1", "virsh domstate vm1").strip(), "running")
+                   "vm2 qemu+tls://10.77.0.1/system")
+        self.assertEqual(on("srv1", "virsh domstate vm2").strip(), "running")
 
 
 if __name__ == "__main__":
