@@ -167,7 +167,7 @@ void fail_hosts(Random random, Scenario& out) {
   using enum FaultKind;
   if (std::ranges::all_of(out.hosts, &HostModel::s3)) use_servers(random.branch(0), false, out);
   out.settings.power.on_failure =
-      random.chance(400) ? actors::OnFailure::restart : actors::OnFailure::fence;
+      random.chance(300) ? actors::OnFailure::restart : actors::OnFailure::fence;
   const Duration first = ms(random, 5'000, 60'000);
   const bool cuts_most = random.chance(200);
   const bool fails_alone = !cuts_most && random.chance(700);
@@ -318,7 +318,7 @@ Scenario chaos_scenario(ChaosSeed seed) {
   const bool operates = seed.with_operations && seed.rate > 0;
   if (seed.seed % 3 == 0 && operates) out.recover_until = kCalm;
   if (random.branch(14).chance(250) && operates) out.reboot_until = kCalm;
-  if (random.branch(15).chance(250) && operates) fail_hosts(random.branch(16), out);
+  if (random.branch(15).chance(400) && operates) fail_hosts(random.branch(16), out);
   if (out.settings.reclaim) use_balloons(random.branch(11), out);
   if (std::max(out.recover_until, out.reboot_until) > Duration{} ||
       out.settings.power.on_failure != actors::OnFailure::alert)
