@@ -1,6 +1,7 @@
 #include "actors/policy/repair_plans.h"
 
 #include <algorithm>
+#include <functional>
 
 #include "actors/base/json.h"
 #include "actors/base/text.h"
@@ -305,7 +306,7 @@ RepairPlan plan_for(const Knowledge& known, Findings& findings) {
     out.acts |= !steps.empty();
     if (!of_host || refused || !steps.empty()) out.vms.push_back(repair_of(one));
   }
-  std::ranges::stable_partition(out.vms, &VmRepair::boots);
+  std::stable_partition(out.vms.begin(), out.vms.end(), std::mem_fn(&VmRepair::boots));
   if (of_host) out.host = about_host(findings.life, out);
   return out;
 }
