@@ -170,6 +170,11 @@ bool PowerMachine::is_stuck(const PowerProfile& profile) const {
   return profile.powers_off() && (down_ || suspend_notice_at_);
 }
 
+// Others read the power state, too. But only that of a stuck host is read until it changes.
+bool PowerMachine::hangs(const PowerProfile& profile) const {
+  return is_stuck(profile) && reads_on(profile);
+}
+
 // No VM moves from or to an unreachable host, and it gets no command to sleep. If Redis lost
 // the agent's last message before a suspend, only the power state shows that the host sleeps.
 PowerMachine::Next PowerMachine::on_unreachable(Context& context) {
@@ -314,10 +319,10 @@ PowerMachine::Next PowerMachine::on_suspending(Context& context) {
     return Step{awake, {.code = host_answered, .values = {(context.now - since_).count()}}};
   }
   if (context.now >= until_) {
-    const bool hangs = suspend_notice_at_ && context.profile.powers_off();
-    if (hangs && !power_) return Step{asleep, {.code = presumed_off}};
+    const bool shuts_down = suspend_notice_at_ && context.profile.powers_off();
+    if (shuts_down && !power_) return Step{asleep, {.code = presumed_off}};
     context.out.effects.emplace_back(TellAgent{CommandKind::cancel});
-    return fail(context, hangs ? shutdown_timed_out : suspend_timed_out);
+    return fail(context, shuts_down ? shutdown_timed_out : suspend_timed_out);
   }
   return proven(context);
 }
@@ -448,7 +453,7 @@ PowerMachine::Next PowerMachine::on_faulty(Context& context) {
     return Step{awake, {.code = host_answered, .values = {(context.now - since_).count()}}};
   }
   poll_power(context);
-  if (context.now < until_ || reads_on(context.profile)) return {};
+  if (context.now < until_ || hangs(context.profile)) return {};
   Reason reason{.code = backoff_over, .values = {failures_}};
   if (heard(context)) return Step{awake, std::move(reason)};
   if (down_) return Step{asleep, std::move(reason)};
@@ -476,7 +481,7 @@ std::optional<Instant> PowerMachine::due(const PowerProfile& profile,
       const bool asks = waking_.requests() > 0 && !reads_on(profile);
       return std::min({until_, poll_at(profile), asks ? waking_.due(settings) : until_});
     }
-    case faulty: return std::min(poll_at(profile), reads_on(profile) ? Instant::max() : until_);
+    case faulty: return std::min(poll_at(profile), hangs(profile) ? Instant::max() : until_);
   }
   INVARIANT(false);
 }

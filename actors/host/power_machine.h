@@ -191,6 +191,7 @@ class PowerMachine {
   bool reads_on(const PowerProfile& profile) const;
   bool must_be_awake() const { return inhibited_ && inhibited_->code != ReasonCode::manual_use; }
   bool is_stuck(const PowerProfile& profile) const;
+  bool hangs(const PowerProfile& profile) const;
   reactor::Instant unneeded_at(const PowerProfile& profile, const PowerSettings& settings) const;
   reactor::Instant silent_since() const;
   reactor::Instant missing_at(const PowerSettings& settings) const;

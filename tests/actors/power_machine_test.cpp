@@ -220,6 +220,15 @@ TEST_CASE("host: faulty: left alone till its back-off is over, then looked at") 
     CHECK_FALSE(life.after(59'999ms, Sampled{}).change);
     CHECK(life.after(1ms, Sampled{}).change->to == awake);
   }
+  SUBCASE("heard, and its BMC says that it is on: awake") {
+    HostFixture life = suspending_host();
+    life.plan.mode = ports::SleepMode::poweroff;
+    life.plan.verify = SuspendCheck::s3;
+    life.on(CommandAnswered{ReplyKind::refused, RefusalKind::unable, {}});
+    life.on(PowerRead{ports::Power::on});
+    life.after(60s, Sampled{});
+    CHECK(life.actor.state() == awake);
+  }
   SUBCASE("it did not wake: asleep, may be tried again") {
     HostFixture life = waking_host();
     life.after(180s, Tick{});
