@@ -85,8 +85,9 @@ class HostRecord {
   void set_dead(bool dead) { dead_ = dead; }
 
   /// Whether the BMC said "on" when the host last answered. None: it was not read in this boot.
+  /// A boot does not repair a BMC, so "false" lasts until a reading is right.
   std::optional<bool> bmc_is_right() const {
-    return bmc_boot_ == boot_ ? bmc_is_right_ : std::nullopt;
+    return bmc_boot_ == boot_ || bmc_is_right_ == false ? bmc_is_right_ : std::nullopt;
   }
   bool trusts_bmc() const { return bmc_is_right() == true; }
   void check_bmc(bool is_right) {

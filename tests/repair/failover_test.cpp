@@ -139,6 +139,17 @@ TEST_CASE("failover: a BMC that said \"off\" while its host answered proves noth
   CHECK(pool.said[ReasonCode::declared_dead] == 0);
 }
 
+TEST_CASE("failover: a new boot does not make a wrong BMC believable") {
+  ServerPool pool{OnFailure::restart, {{FaultKind::bmc_stale, {"h1"}, {}, 1h}}};
+  pool.cut_off("h1");
+  pool.wait(1min);
+  pool.fault(FaultKind::agent_renamed, "h4", 10s);  // it reports its own boot in the name of h1
+  pool.wait(1min);
+  pool.run.recover({{}, "h1"}, {});
+  pool.wait(1min);
+  CHECK(pool.said[ReasonCode::declared_dead] == 0);
+}
+
 TEST_CASE("failover: a VM that fits nowhere raises an alert") {
   ServerPool pool{OnFailure::restart};
   pool.run.controller().command(actors::input::MaintenanceAsked{{"h4"}});
