@@ -26,8 +26,8 @@ bool has_failed_alone(const Pool& pool, const Host& host) {
   std::int64_t lead = 0;
   for (const auto& [id, other] : pool.hosts) {
     const HostActor& actor = other.actor;
-    const bool is_off = actor.state() == HostState::switched_off || actor.in_maintenance() ||
-                        actor.power().reads_off() ||
+    const bool is_off = actor.state() == HostState::switched_off || actor.power().reads_off() ||
+                        (actor.in_maintenance() && actor.state() != HostState::waking) ||
                         (actor.state() == HostState::asleep && !why_may_be_on(other));
     if (&other == &host) continue;
     if (!actor.connected() && had_vms(other)) return false;

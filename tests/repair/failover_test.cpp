@@ -122,6 +122,16 @@ TEST_CASE("failover: no host loses its power, and no VM runs twice") {
   CHECK(pool.places() == "a1b1c3");
 }
 
+TEST_CASE("failover: a host that has not returned from its reboot counts as silent") {
+  ServerPool pool{OnFailure::fence};
+  REQUIRE(pool.run.reboot({{}, actors::RebootAction::begin, {{"h2"}}, "me"}) == "");
+  pool.wait_for(ReasonCode::reboot_announced);
+  pool.cut_off("h1");
+  pool.cut_off("h2");
+  pool.wait(10min);
+  CHECK(pool.said[ReasonCode::host_fenced] == 0);
+}
+
 TEST_CASE("failover: a BMC that said \"off\" while its host answered proves nothing") {
   Duration since{};
   SUBCASE("from the start") {}
