@@ -137,19 +137,21 @@ std::optional<Verdict> Planner::why_not_new(const Copy* best,
       vm_.name);
 }
 
-// A VM starts only when its other definitions are gone. But it gets its new definition first, if it
-// can, so that a failure loses nothing.
+// A VM starts only when its other definitions are gone. But it gets its new definition first, so
+// that a failure loses nothing.
 Verdict Planner::use_new(const Copy* best, const std::optional<HostId>& to, Verdict out,
                          bool starts) const {
   if (const auto no = why_not_new(best, to)) return *no;
   const HostId from = best ? best->host : HostId{};
-  const bool first = !find_on(all_, to) && (!starts || !all_.empty());
-  if (first) out.steps.push_back({RepairAction::define, *to, from});
   out = undefine_all_but(nullptr, std::move(out));
   if (out.refused) return out;
-  if (!first)
-    out.steps.push_back({starts ? RepairAction::create : RepairAction::define, *to, from});
-  if (first && starts) out.steps.push_back({RepairAction::start, *to});
+  const auto others =
+      std::stable_partition(out.steps.begin(), out.steps.end(), [&](const RepairStep& step) {
+        return step.action != RepairAction::undefine || step.host == to;
+      });
+  const bool creates = starts && others == out.steps.end();
+  out.steps.insert(others, {creates ? RepairAction::create : RepairAction::define, *to, from});
+  if (starts && !creates) out.steps.push_back({RepairAction::start, *to});
   return out;
 }
 
