@@ -143,6 +143,7 @@ TEST_CASE("failover: a BMC that said \"off\" while its host answered proves noth
   CHECK(actors::status_of(pool.now, pool.run.reconciler()).warnings.size() == 1);
   pool.cut_off("h1");
   pool.wait(10min);
+  CHECK(pool.pool().hosts.at({"h1"}).actor.state() == actors::HostState::unreachable);
   pool.run.recover({{}, "h1"}, {});
   pool.wait(1min);
   CHECK(pool.places() == "a1b1c3");
