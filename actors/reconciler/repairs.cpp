@@ -41,7 +41,8 @@ RepairFacts Repairs::facts() const {
     if (const Host* host = pool_.find(id); host && host->actor.answers()) out.ready.insert(id);
   const RepairStep& step = vm->steps.front();
   const Migration* migration = pool_.migration_of(vm->id);
-  out.vm_is_active = pool_.vms.contains(vm->id);
+  out.vm_is_active =
+      pool_.vms.contains(vm->id) || pool_.inventory.at(vm->id).is_unsettled(step.host);
   out.step_goes_on =
       boots ? pool_.find(step.host) && pool_.hosts.at(step.host).starts.contains(vm->id)
             : migration && !asks_for_operator(migration->reason().code) &&

@@ -143,6 +143,15 @@ TEST_CASE("chaos: the balloons of a target cannot make room for one or two VMs: 
     CHECK(run_chaos({seed, kRate}, true).unsettled.empty());
 }
 
+TEST_CASE("chaos: a repair boots a VM only when the pool has seen its incomplete copy end") {
+  std::map<actors::ReasonCode, int> said;
+  const Scenario scenario = chaos_scenario({98'427'699, kRate});
+  Simulation run{scenario, {.changed = [&](const auto& line) { ++said[line.reason.code]; }}};
+  run.run_until(Instant{std::chrono::seconds{50}});
+  CHECK(said[actors::ReasonCode::start_asked] == 1);
+  CHECK(said[actors::ReasonCode::not_started] == 0);
+}
+
 TEST_CASE("chaos: the same seed: the same journal, to the byte; another one: another") {
   std::set<std::uint64_t> hashes;
   for (std::int64_t number = 1; number <= 10; ++number) {
