@@ -522,8 +522,9 @@ class LeftOver(ByHand):
         self.slow_link("h2", 50)
         broken = self.postcopy("h1", "h2")
         self.virsh("h1", "domjobabort", "--postcopy", "vm0")
+        # The abort races with the VM's start on h2. There, QEMU may end by itself, or libvirt may wait for ever.
+        self.virsh("h2", "destroy", "vm0", check=False)
         self.assertNotEqual(broken.wait(60), 0)
-        self.virsh("h2", "destroy", "vm0", check=False)  # its QEMU may have ended by itself
         mark = self.tail.mark()
         self.second_copy("h3", "create", f"{self.lab.folder}/hosts/h1/run/vm0.xml")
         self.wait(actor="vm", name="vm0", to="running", after=mark)
