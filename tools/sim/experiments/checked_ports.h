@@ -79,7 +79,6 @@ class CheckedPorts : public actors::ports::Hypervisor,
     to_.hypervisor.start(host, xml, definition, guard(std::move(done)));
   }
   void wake(const actors::HostId& host, int way, actors::ports::Done<reactor::Unit> done) override {
-    checker_.note_wake(host);
     to_.wake.wake(host, way, guard(std::move(done)));
   }
   void power_off(const actors::HostId& host, actors::ports::Done<reactor::Unit> done) override {

@@ -34,8 +34,6 @@ InvariantChecker::InvariantChecker(const reactor::Scheduler& loop, Models& model
                                    const actors::Settings& settings)
     : loop_(loop), models_(models), settings_(settings) {
   models.world().add(*this);
-  for (std::size_t host = 0; host < models.world().hosts().size(); ++host)
-    note_sleep(host);
 }
 
 void InvariantChecker::broke(const std::string& rule, const std::string& who) {
@@ -112,17 +110,8 @@ void InvariantChecker::controller_starts() {
   }
 }
 
-void InvariantChecker::note_sleep(std::size_t host) {
-  const Host& there = models_.world().hosts()[host];
-  if (there.power == HostPower::asleep)
-    left_asleep_.insert(there.model.plan.name);
-  else if (!models_.faults().now(FaultKind::address_silent, there.model.plan.name))
-    left_asleep_.erase(there.model.plan.name);
-}
-
 void InvariantChecker::power_changed(std::size_t host) {
   hosts_changed_.insert(host);
-  note_sleep(host);
   if (models_.world().hosts()[host].power != HostPower::off) return;
   for (const auto& [vm, at] : stopped_) {
     const auto& known = models_.world().vms()[vm];
@@ -188,23 +177,21 @@ void InvariantChecker::check_agent_command(const HostId& host,
 }
 
 // Rule 9 of design.md §8. The controller needs some seconds to notice that a host is gone or back,
-// so only the faults that have lasted count for the other hosts. A host that a person or its clock
-// has switched on behind the cut counts for neither side, because nemuri cannot know of it.
+// so only the faults that have lasted count for the other hosts.
 void InvariantChecker::check_power_off(const HostId& host) {
   constexpr Duration kNoticed{15'000};
   const Duration now = loop_.now().time_since_epoch();
-  const auto counts = [&](const Host& one) {
-    return one.power == HostPower::awake && !left_asleep_.contains(one.model.plan.name);
-  };
   const auto cut_off = std::ranges::count_if(models_.faults().all(), [&](const Fault& fault) {
     return fault.kind == FaultKind::address_silent && fault.at + kNoticed < now &&
-           now < fault.until && counts(models_.world().hosts()[*models_.world().find(fault.host)]);
+           now < fault.until &&
+           models_.world().hosts()[*models_.world().find(fault.host)].power == HostPower::awake;
   });
   if (settings_.power.on_failure != actors::OnFailure::fence)
     broke("power cut without the setting", host.text);
   if (models_.hypervisor().is_heard(*models_.world().find(host)))
     broke("power cut while it answers", host.text);
-  if (cut_off > 1 && cut_off * 2 > std::ranges::count_if(models_.world().hosts(), counts))
+  if (cut_off > 1 &&
+      cut_off * 2 > std::ranges::count(models_.world().hosts(), HostPower::awake, &Host::power))
     broke("power cut while most hosts are cut off", host.text);
 }
 

@@ -26,7 +26,6 @@ class InvariantChecker final : private sim::WorldListener {
   void check_migrate(const actors::ports::MigrateCall& call);
   void check_act(const actors::HostId& host, const actors::VmId& vm, actors::ports::DomainAct act);
   void check_power_off(const actors::HostId& host);
-  void note_wake(const actors::HostId& host) { left_asleep_.erase(host); }
   void check_agent_command(const actors::HostId& host, const actors::ports::AgentCommand& command);
 
   /// Call this with each line of the tail.
@@ -47,7 +46,6 @@ class InvariantChecker final : private sim::WorldListener {
   void happened(std::size_t host, std::size_t vm, actors::ports::DomainEvent domain_event) override;
   void power_changed(std::size_t host) override;
   void note_stop(std::size_t host, std::size_t vm);
-  void note_sleep(std::size_t host);
   void hear_of_stops();
   void forget_end(std::size_t vm);
   void check_abort(const actors::HostId& source, const actors::VmId& vm);
@@ -66,8 +64,7 @@ class InvariantChecker final : private sim::WorldListener {
   std::map<std::size_t, reactor::Instant> ended_;     ///< by VM: the end of its last migration
   std::map<std::size_t, reactor::Instant> switched_;  ///< by VM: its last switch to postcopy
   std::map<std::size_t, reactor::Instant> stopped_;   ///< by VM: when its owner ended it
-  std::set<std::size_t> unheard_;         ///< VMs stopped while migrating, on an unreachable host
-  std::set<actors::HostId> left_asleep_;  ///< nemuri has neither woken them nor seen them wake
+  std::set<std::size_t> unheard_;  ///< VMs stopped while migrating, on an unreachable host
   std::set<std::size_t> hosts_changed_, vms_changed_;
   std::vector<actors::VmId> leaving_;  ///< VMs that began to wait or to move in this turn
   std::map<actors::HostId, std::set<actors::VmId>> tickets_;  ///< some may be returned by now
