@@ -276,8 +276,7 @@ void HostActor::wake_failed(const HostContext& context, std::int64_t attempt, st
 void HostActor::power_read(const HostContext& context, std::optional<ports::Power> power) {
   if (const bool on = power == ports::Power::on; power && answers() && on != record_.bmc_is_right())
     edit_record().check_bmc(on);
-  if (state() == unreachable && power == ports::Power::off && record_.bmc_is_right() == false)
-    power.reset();
+  if (state() == unreachable) power = record_.believed(power);
   if (power || !context.settings.dry_run) tell(context, PowerRead{power});
 }
 

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "actors/inventory/inventory.h"
+#include "actors/ports/host_wake.h"
 #include "actors/settings.h"
 
 namespace actors {
@@ -90,6 +91,11 @@ class HostRecord {
     return bmc_boot_ == boot_ || bmc_is_right_ == false ? bmc_is_right_ : std::nullopt;
   }
   bool trusts_bmc() const { return bmc_is_right() == true; }
+  bool doubts_bmc() const { return bmc_is_right() == false; }
+  /// What a reading of a silent host proves. None: nothing.
+  std::optional<ports::Power> believed(std::optional<ports::Power> reading) const {
+    return reading == ports::Power::off && doubts_bmc() ? std::nullopt : reading;
+  }
   void check_bmc(bool is_right) {
     bmc_boot_ = boot_;
     bmc_is_right_ = is_right;

@@ -191,7 +191,6 @@ HostFacts host_facts(const Knowledge& known, const HostId& id, std::optional<por
   if (!pool.hosts.contains(id)) return {.name = id.text, .wakes = true};  // a reload removed it
   const Host& host = pool.hosts.at(id);
   const HostState state = host.actor.state();
-  if (power == ports::Power::off && host.actor.record().bmc_is_right() == false) power.reset();
   const auto sampled = host.load.sampled_at();
   const bool gave_suspend_notice = host.actor.info() &&
                                    host.actor.record().last_power() != LastPower::may_be_on &&
@@ -204,7 +203,7 @@ HostFacts host_facts(const Knowledge& known, const HostId& id, std::optional<por
           .wakes = state == HostState::waking,
           .known_dead = host.actor.record().is_dead(),
           .powers_off = host.actor.profile().powers_off(),
-          .power = power};
+          .power = host.actor.record().believed(power)};
 }
 
 std::set<VmId> vms_of(const Knowledge& known, const HostId& host, Liveness life) {

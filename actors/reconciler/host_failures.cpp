@@ -48,12 +48,13 @@ bool awaits_failover(const TurnContext& context, const PoolGuard& guard, const H
          !pauses(pool) && (!guard.synced() || has_failed_alone(pool, host));
 }
 
+// A BMC that was wrong is read again with each setting, because `nemuri recover` needs it, too.
 void HostFailures::reconcile(Host& host) {
-  if (pool_.settings.power.on_failure == OnFailure::alert &&
+  const MonitorFacts unwatched{.answers = host.actor.record().doubts_bmc() && host.actor.answers()};
+  if (pool_.settings.power.on_failure == OnFailure::alert && !unwatched.answers &&
       host.monitor.due() == reactor::Instant::max())
     return;
-  carry_out(host,
-            host.monitor.on(context_.now, is_watched(pool_, host) ? facts(host) : MonitorFacts{}));
+  carry_out(host, host.monitor.on(context_.now, is_watched(pool_, host) ? facts(host) : unwatched));
   context_.queue.set_deadline(host, host.monitor.due());
   if (pool_.settings.power.on_failure == OnFailure::fence &&
       host.actor.state() == HostState::unreachable &&

@@ -161,6 +161,17 @@ TEST_CASE("failover: a new boot does not make a wrong BMC believable") {
   CHECK(pool.said[ReasonCode::declared_dead] == 0);
 }
 
+TEST_CASE("failover: one late \"off\" does not cost `recover` its proof for good") {
+  ServerPool pool{OnFailure::alert};
+  pool.run.controller().command(actors::input::PowerDone{{"h1"}, actors::ports::Power::off, {}});
+  pool.wait(2min);
+  pool.fail(FaultKind::host_dead, "h1");
+  pool.wait(1min);
+  pool.run.recover({{}, "h1"}, {});
+  pool.wait(1min);
+  CHECK(pool.said[ReasonCode::declared_dead] == 1);
+}
+
 TEST_CASE("failover: a VM that fits nowhere raises an alert") {
   ServerPool pool{OnFailure::restart};
   pool.run.controller().command(actors::input::MaintenanceAsked{{"h4"}});
