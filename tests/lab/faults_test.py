@@ -81,8 +81,10 @@ class Crashed(Broken):
         lost = self.wait(actor="migration", name="vm0", to="lost", after=resumed)
         self.assertIn("nemuri recover vm0", lost["text"])
         self.wait(actor="vm", name="vm0", to="gone", after=resumed)
-        self.assertEqual(self.lab("in", "h1", "virsh", "-q", "domstate", "--reason", "vm0"),
-                         "paused (post-copy failed)")  # `nemuri recover` needs this state
+        # The source notices the crash only when TCP sends again. The advice must work before that.
+        self.assertRegex(self.lab("in", "h1", "virsh", "-q", "domstate", "--reason", "vm0"),
+                         r"^paused \(post-copy( failed)?\)$")
+        self.assertIn("boot it on h1", self.controller.command("recover", "vm0", "--dry-run"))
 
 
 class BadTarget(PoolTest):

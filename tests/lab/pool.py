@@ -82,7 +82,7 @@ class Controller:
                 self.tail.close()
 
     def command(self, *words):
-        run(NEMURI, *words, "--socket", self.socket)
+        return run(NEMURI, *words, "--socket", self.socket).stdout
 
     def status(self):
         return json.loads(run(NEMURI, "status", "--json", "--socket", self.socket).stdout)
