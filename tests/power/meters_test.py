@@ -38,11 +38,15 @@ class Meters(unittest.TestCase):
         return path
 
     def start(self, *command, **environment):
-        process = subprocess.Popen(command, env={**os.environ, **environment}, stdout=subprocess.DEVNULL,
-                                   stderr=subprocess.DEVNULL)
+        with open(f"{self.folder}/log", "a") as log:
+            process = subprocess.Popen(command, env={**os.environ, **environment}, stdout=log, stderr=log)
         self.addCleanup(process.wait)
         self.addCleanup(process.terminate)
         return process
+
+    def log(self):
+        with open(f"{self.folder}/log") as log:
+            return log.read()
 
     def nut(self):
         port = free_port()
@@ -57,10 +61,9 @@ class Meters(unittest.TestCase):
         return f"127.0.0.1:{port}"
 
     def plug(self):
-        port = free_port()
         self.write(PLUG, '{"id": 0, "apower": 58.5}')
-        self.plug_server = self.start(sys.executable, "-m", "http.server", "-b", "127.0.0.1", "-d", self.folder, str(port))
-        return f"127.0.0.1:{port}"
+        self.plug_server = self.start(sys.executable, "-u", "-m", "http.server", "-b", "127.0.0.1", "-d", self.folder, "0")
+        return until(lambda: re.search(r"http://(127\S+)/\)", self.log()), "the plug listens").group(1)
 
     def exporter(self):
         address = f"127.0.0.1:{free_port()}"
@@ -83,7 +86,10 @@ class Meters(unittest.TestCase):
         return re.search(f"^{name} .*{text}", self.nemuri("status", "--meters").stdout, re.M)
 
     def expect(self, name, text):
-        until(lambda: self.shows(name, text), f"{name} shows {text}")
+        try:
+            until(lambda: self.shows(name, text), f"{name} shows {text}")
+        except AssertionError as late:
+            self.fail(f"{late}\n{self.nemuri('status', '--meters')}\n{self.log()}")
 
     def test_the_examples_are_read_and_bad_readings_are_shown(self):
         with open(os.path.join(HERE, "../../docs/energy.md")) as page:
