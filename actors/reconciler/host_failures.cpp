@@ -21,14 +21,16 @@ bool had_vms(const Host& host) {
 }
 
 // True if most other hosts answer, and all that have VMs. Otherwise a switch, the power of the
-// whole pool or this controller is the likelier cause.
+// whole pool or this controller is the likelier cause. A host that is known to be off has no vote.
+// One that sleeps unwatched may have woken behind the same cut.
 bool has_failed_alone(const Pool& pool, const Host& host) {
   std::int64_t lead = 0;
   for (const auto& [id, other] : pool.hosts) {
     const HostActor& actor = other.actor;
     const bool is_off = actor.state() == HostState::switched_off || actor.power().reads_off() ||
                         (actor.in_maintenance() && actor.state() != HostState::waking) ||
-                        (actor.state() == HostState::asleep && !why_may_be_on(other));
+                        (actor.state() == HostState::asleep && actor.profile().is_watched() &&
+                         !why_may_be_on(other));
     if (&other == &host) continue;
     if (!actor.connected() && had_vms(other)) return false;
     lead += actor.answers() ? 1 : is_off ? 0 : -1;
@@ -60,8 +62,7 @@ void HostFailures::reconcile(Host& host) {
       host.actor.state() == HostState::unreachable &&
       host.monitor.silent_for(context_.now) > HostMonitor::kFenceAfter &&
       !has_failed_alone(pool_, host))
-    say(host, {.code = ReasonCode::not_fenced,
-               .detail = "other hosts are silent, too, or no other host is awake"});
+    say(host, {.code = ReasonCode::not_fenced, .detail = "too few other hosts answer"});
 }
 
 // After a power cut of the whole pool, a host that this controller has never heard may still boot.

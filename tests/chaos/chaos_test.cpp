@@ -143,6 +143,11 @@ TEST_CASE("chaos: the balloons of a target cannot make room for one or two VMs: 
     CHECK(run_chaos({seed, kRate}, true).unsettled.empty());
 }
 
+TEST_CASE("chaos: a host wakes unseen behind a cut: no other host there loses its power") {
+  for (const std::int64_t seed : {98208467, 98618681})
+    CHECK(joined(run_chaos({seed, kRate}, true).broken) == "");
+}
+
 TEST_CASE("chaos: a repair boots a VM only when the pool has seen its incomplete copy end") {
   std::map<actors::ReasonCode, int> said;
   const Scenario scenario = chaos_scenario({98'427'699, kRate});
