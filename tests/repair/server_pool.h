@@ -39,7 +39,7 @@ vms:
 
   explicit ServerPool(actors::OnFailure on_failure = {}, std::vector<Fault> faults = {})
       : run{scenario(on_failure, std::move(faults)),
-            {.changed = [this](const auto& line) { note(line); }}} {
+            {.changed = [this](const auto& line) { note(line); }, .definitions = true}} {
     run.models().store().keep_stats(2h);
     wait(30s);
   }
