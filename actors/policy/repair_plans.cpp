@@ -191,13 +191,12 @@ HostFacts host_facts(const Knowledge& known, const HostId& id, std::optional<por
   if (!pool.hosts.contains(id)) return {.name = id.text, .wakes = true};  // a reload removed it
   const Host& host = pool.hosts.at(id);
   const HostState state = host.actor.state();
-  const auto sampled = host.load.sampled_at();
   const bool gave_suspend_notice = host.actor.info() &&
                                    host.actor.record().last_power() != LastPower::may_be_on &&
                                    host.actor.info()->state == ports::AgentState::down;
   return {.name = id.text,
           .connected = host.actor.connected(),
-          .agent_reports = sampled && known.now - *sampled < pool.settings.power.unreachable_after,
+          .agent_reports = pool.agent_reports(known.now, host),
           .sleeps =
               gave_suspend_notice && (state == HostState::asleep || state == HostState::suspending),
           .wakes = state == HostState::waking,

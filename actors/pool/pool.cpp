@@ -118,6 +118,11 @@ bool Pool::connected(const HostId& host) const {
   return found != hosts.end() && found->second.actor.connected();
 }
 
+bool Pool::agent_reports(reactor::Instant now, const Host& host) const {
+  const auto sampled = host.load.sampled_at();
+  return sampled && now - *sampled < settings.power.unreachable_after;
+}
+
 void Pool::order_hosts() {
   in_order_.clear();
   for (auto& [id, host] : hosts) {

@@ -329,6 +329,8 @@ struct Pool {
   /// Returns the host with this name, or null if the pool does not have it.
   Host* find(const HostId& host);
   bool connected(const HostId& host) const;
+  /// True if the host's last sample is recent, whatever its libvirt does.
+  bool agent_reports(reactor::Instant now, const Host& host) const;
   /// Hosts in the order of conf.yaml.
   const std::vector<const Host*>& in_order() const { return in_order_; }
   const std::set<VmId>& in_state(VmState state) const { return by_state_[slot(state)]; }

@@ -267,15 +267,22 @@ std::string why_not_create(const Pool& pool, const VmId& vm, const std::string& 
   return {};
 }
 
-std::optional<Twin> twin_of(const Pool& pool, const HostId& here, const ports::InventoryVm& vm) {
+std::optional<Twin> twin_of(reactor::Instant now, const Pool& pool, const HostId& here,
+                            const ports::InventoryVm& vm) {
+  const auto is_seen = [&](const VmId& id, const HostId& on) {
+    const auto found = pool.hosts.find(on);
+    if (on == here || found == pool.hosts.end()) return false;
+    const Host& host = found->second;
+    return host.actor.connected() || (pool.agent_reports(now, host) && host.load.names(id));
+  };
   for (const auto& [id, copy] : pool.inventory.at(vm.vm).copies)
-    if (id != here && pool.connected(id) && (runs_here(copy.state) || runs_in_part(copy.state)) &&
+    if (is_seen(vm.vm, id) && (runs_here(copy.state) || runs_in_part(copy.state)) &&
         !copy.is_superseded())
       return Twin{vm.vm, id, "it already runs on " + id.text};
   for (const auto& [id, host] : pool.hosts) {
     const auto same = host.use.names.lower_bound({vm.name, {}});
-    if (id != here && host.actor.connected() && same != host.use.names.end() &&
-        same->first == vm.name && same->second != vm.vm)
+    if (same != host.use.names.end() && same->first == vm.name && same->second != vm.vm &&
+        is_seen(same->second, id))
       return Twin{same->second, id, "a VM with this name already runs on " + id.text};
   }
   for (const std::string& disk : vm.attachments.disks) {

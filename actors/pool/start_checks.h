@@ -51,8 +51,9 @@ struct Twin {
   std::string why;  ///< for people
 };
 /// A running VM with the UUID, the name or a disk of one that libvirt is about to start on `here`.
-/// Only other hosts count, and only if they answer.
-std::optional<Twin> twin_of(const Pool& pool, const HostId& here, const ports::InventoryVm& vm);
+/// Only other hosts count, and only if libvirt answers there or the agent still sees the VM.
+std::optional<Twin> twin_of(reactor::Instant now, const Pool& pool, const HostId& here,
+                            const ports::InventoryVm& vm);
 
 /// The advice about an incomplete copy that no migration explains.
 Reason why_alone(const Pool& pool, const Host& host, const VmId& id);

@@ -171,8 +171,7 @@ void Hosts::take(const input::Stats& event) {
   for (const ports::HostSample& sample : event.samples)
     taken |= host->actor.take(turn(), sample, host->load);
   context_.touch(*host);
-  if (taken && context_.now - *host->load.sampled_at() < pool_.settings.power.unreachable_after)
-    vms_.measure_vms(*host);
+  if (taken && pool_.agent_reports(context_.now, *host)) vms_.measure_vms(*host);
 }
 
 Host* Hosts::twin_of(const Host& host, const std::string& identity, const auto& counts) {

@@ -122,7 +122,7 @@ void VmCommands::take(const input::AgentReply& event) {
                              ports::kProbeTimeout,
                              {}};
   answer.vm = vm->vm;
-  if (const auto twin = twin_of(pool_, host->name(), *vm)) {
+  if (const auto twin = twin_of(context_.now, pool_, host->name(), *vm)) {
     answer.objection = twin->why;
     context_.ask(effect::ReadStatus{twin->host, twin->vm});
   }

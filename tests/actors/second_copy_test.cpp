@@ -22,6 +22,12 @@ TEST_CASE("hook: a start is refused for the UUID, name or disk of a VM on a host
   CHECK(objection("s2", "x", "x", "nbd://nas/a").starts_with("a on s1 already writes"));
   CHECK(objection("s2", "x", "x", "x") == "");
   CHECK(objection("s1", "a", "a", "nbd://nas/a") == "");
+  world.fail("s1", drivers::sim::FaultKind::libvirtd_killed);  // its agent still sees the VM
+  for (const Duration later : {1s, 60s}) {
+    world.run(later);
+    CHECK(objection("s2", "a", "x", "x") == "it already runs on s1");
+    CHECK(objection("s2", "x", "a", "x") == "a VM with this name already runs on s1");
+  }
   world.cut_off("s1");
   world.run(1min);
   CHECK(objection("s2", "a", "a", "nbd://nas/a") == "");
