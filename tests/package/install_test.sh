@@ -232,7 +232,8 @@ stranger_is_refused() {
     test -z "$(greeting)"'
 }
 certificate_expires() {
-  on srv2 'cd /etc/nemuri/pki; openssl x509 -in cert.pem -key key.pem -days 0 -out cert.pem; sleep 1
+  on srv2 'virsh dumpxml vm1' >"$SCRATCH/srv1/root/again.xml" &&
+    on srv2 'cd /etc/nemuri/pki; openssl x509 -in cert.pem -key key.pem -days 0 -out cert.pem; sleep 1
     cp cert.pem /etc/pki/libvirt/servercert.pem; systemctl restart libvirtd || true'
 }
 stand_in_for_sleep() {
@@ -350,6 +351,8 @@ check "run --check names a password that it cannot read" password_of_root
 check "a second join keeps these settings" on srv1 'nemuri host add srv1 | sh; grep suspend-command /etc/nemuri/agent.ini'
 check "each unit has a sandbox" on srv1 'for unit in nemuri nemuri-{agent,renew,autostart}; do systemd-analyze security --threshold=40 $unit.service; done'
 check "a certificate expires" certificate_expires
+check "so its libvirt does not answer" soon shows "^srv2 .* unreachable "
+check "the hook still knows its VM" refuses srv1 'virsh create /root/again.xml' 'already runs on srv2'
 check "the timer's service renews it" on srv2 'systemctl is-enabled nemuri-renew.timer; systemctl start nemuri-renew'
 for host in "${MACHINES[@]}"; do check "the controller shows $host" soon shows "^$host .* awake "; done
 check "srv1's agent has found the controller" soon on srv1 'nemuri status --power | grep "^srv1 .*nemuri controller"'
