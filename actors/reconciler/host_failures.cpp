@@ -20,20 +20,24 @@ bool had_vms(const Host& host) {
                                        (is_new && actor.info() && !actor.info()->vms.empty()));
 }
 
-// True if most other hosts answer, and all that have VMs. Otherwise a switch, the power of the
-// whole pool or this controller is the likelier cause. A host that is known to be off has no vote.
-// One that sleeps unwatched may have woken behind the same cut.
+// A host that sleeps unwatched may have woken, or rebooted, behind a cut.
+bool is_known_off(const Host& host) {
+  const HostActor& actor = host.actor;
+  if (actor.state() == HostState::switched_off || actor.power().reads_off()) return true;
+  if (actor.state() == HostState::asleep)
+    return actor.profile().is_watched() && !why_may_be_on(host);
+  return actor.in_maintenance() && actor.state() != HostState::waking;
+}
+
+// True if most other hosts that may be on answer, and all that have VMs. Otherwise a switch, the
+// power of the whole pool or this controller is the likelier cause.
 bool has_failed_alone(const Pool& pool, const Host& host) {
   std::int64_t lead = 0;
   for (const auto& [id, other] : pool.hosts) {
     const HostActor& actor = other.actor;
-    const bool is_off = actor.state() == HostState::switched_off || actor.power().reads_off() ||
-                        (actor.in_maintenance() && actor.state() != HostState::waking) ||
-                        (actor.state() == HostState::asleep && actor.profile().is_watched() &&
-                         !why_may_be_on(other));
     if (&other == &host) continue;
     if (!actor.connected() && had_vms(other)) return false;
-    lead += actor.answers() ? 1 : is_off ? 0 : -1;
+    lead += actor.answers() ? 1 : is_known_off(other) ? 0 : -1;
   }
   return lead > 0;
 }

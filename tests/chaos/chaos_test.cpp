@@ -144,7 +144,7 @@ TEST_CASE("chaos: the balloons of a target cannot make room for one or two VMs: 
 }
 
 TEST_CASE("chaos: a host wakes unseen behind a cut: no other host there loses its power") {
-  for (const std::int64_t seed : {98208467, 98618681})
+  for (const std::int64_t seed : {98208467, 98618681, 98679336})
     CHECK(joined(run_chaos({seed, kRate}, true).broken) == "");
 }
 
