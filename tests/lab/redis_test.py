@@ -69,15 +69,18 @@ class OwnRedis(RedisTest):
             outage = self.assert_not_leading(mark, since, "killed")
         self.wait(actor="pool", to="leading", after=outage)
 
-    # Agents can't write either.
+    # Agents can't write either. Without its lease, the controller reads nothing, and so stops
+    # counting silence. Afterwards it counts again, so only a host that writes is awake.
     def takes_no_writes(self, kind):
         mark = self.tail.mark()
         with fault(self.lab, kind):
             outage = self.wait(actor="pool", to="not_leading", after=mark)
-            silent = self.wait(actor="host", name="h1", to="unreachable", after=mark)
+            self.assert_still(outage, OUTAGE_TIME)
         self.report(f"{kind}: {outage['text']}")
         self.wait(actor="pool", to="leading", after=outage)
-        self.wait(actor="host", name="h1", to="awake", after=silent)
+        time.sleep(OUTAGE_TIME)
+        until(lambda: any(host["name"] == "h1" and host["state"] == "awake" for host in self.controller.status()["hosts"]),
+              30, "h1 reports again")
         self.assertEqual(self.tail.find(after=mark, actor="vm"), [])
 
     def stopped_under_load(self):
