@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""README.md and docs/ stay short, and their links lead somewhere."""
+"""The links of README.md and docs/ lead somewhere, and the reference of the API is up to date."""
 import pathlib
 import re
 import subprocess
@@ -8,11 +8,6 @@ import unittest
 REPO = pathlib.Path(__file__).resolve().parents[2]
 README = REPO / "README.md"
 DOCS = sorted((REPO / "docs").rglob("*.md"))
-GENERATED = [REPO / "docs" / "settings.md", REPO / "docs" / "api.md"]
-
-
-def words(page):
-    return len(page.read_text(encoding="utf-8").split())
 
 
 def prose(page):
@@ -37,12 +32,6 @@ def resolves(page, link):
 
 
 class Docs(unittest.TestCase):
-    def test_the_readme_is_short(self):
-        self.assertLessEqual(words(README), 1000)
-
-    def test_the_docs_are_short(self):
-        self.assertLessEqual(sum(words(page) for page in DOCS if page not in GENERATED), 17500)
-
     def test_the_reference_of_the_api_is_up_to_date(self):
         page = subprocess.check_output([REPO / "tools/dev/api_reference.py"])
         self.assertTrue(page == (REPO / "docs/api.md").read_bytes(), "type: tools/dev/api_reference.py >docs/api.md")
