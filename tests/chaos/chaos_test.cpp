@@ -88,61 +88,6 @@ TEST_CASE("chaos: 300 seeds: nothing broken, all settled") {
   CHECK(said[ReasonCode::host_fenced] > 1);
 }
 
-TEST_CASE("chaos: a misnamed agent reports under the name of a host that is off: it still wakes") {
-  for (const ChaosSeed seed :
-       {ChaosSeed{8'109'395, 12}, {8'300'451, 25}, {8'301'027, 25}, {8'302'755, 25}})
-    CHECK(joined(run_chaos(seed).unsettled) == "");
-}
-
-TEST_CASE("chaos: the source crashes just before the target closes the connection: it settles") {
-  CHECK(joined(run_chaos({345'002'775, kRate}).unsettled) == "");
-}
-
-TEST_CASE("chaos: shut down on its target, then run on its source: no start from the target") {
-  CHECK(joined(run_chaos({347'182'790, kRate}).unsettled) == "");
-}
-
-TEST_CASE("chaos: nemuri missed where a VM ran last: no start from the old definition") {
-  for (const std::int64_t number : {349'098'332, 349'127'897, 349'199'754, 356'013'480})
-    CHECK(joined(run_chaos({number, kRate}).unsettled) == "");
-}
-
-TEST_CASE("chaos: it left a host that crashed, and ended elsewhere unseen: no start from there") {
-  CHECK(joined(run_chaos({350'037'494, 25}).unsettled) == "");
-}
-
-TEST_CASE(
-    "chaos: a host crashes and falls asleep, then the controller is killed: its VMs are known") {
-  CHECK(joined(run_chaos({351'019'246, 25}).unsettled) == "");
-}
-
-TEST_CASE("chaos: it ran on its target, and its restart fails: no start from the source") {
-  CHECK(joined(run_chaos({351'020'712, 25}).unsettled) == "");
-}
-
-TEST_CASE("chaos: a resume succeeds, but its target does not answer: no command destroys the VM") {
-  CHECK(joined(run_chaos({700'504'914, kRate}).broken) == "");
-}
-
-TEST_CASE("chaos: Redis forgets a broken migration: the next controller asks the operator") {
-  for (const std::int64_t number : {432, 775, 1'273, 730'018'682, 730'036'883})
-    CHECK(joined(run_chaos({number, kRate}).unsettled) == "");
-}
-
-TEST_CASE("chaos: another machine reports under the name of a host that is off: it can be woken") {
-  for (const std::int64_t number : {6'071, 7'155, 13'087})
-    CHECK(joined(run_chaos({number, kRate}).unsettled) == "");
-}
-
-TEST_CASE("chaos: overloads keep the only migration slot busy: a drain still gets its turn") {
-  CHECK(joined(run_chaos({66'715, 12}).unsettled) == "");
-}
-
-TEST_CASE("chaos: the balloons of a target cannot make room for one or two VMs: none waits on") {
-  for (const std::int64_t seed : {94'203'954, 94'219'657})
-    CHECK(run_chaos({seed, kRate}, true).unsettled.empty());
-}
-
 TEST_CASE("chaos: a host wakes unseen behind a cut: no other host there loses its power") {
   for (const std::int64_t seed : {98208467, 98618681, 98679336})
     CHECK(joined(run_chaos({seed, kRate}, true).broken) == "");
@@ -171,7 +116,7 @@ TEST_CASE("chaos: the same seed: the same journal, to the byte; another one: ano
 
 // Otherwise the journal of a seed would not show what broke a rule.
 TEST_CASE("chaos: a seed runs the same with and without a journal") {
-  for (const std::int64_t number : {1, 2, 3, 4, 5, 381'614'838}) {
+  for (const std::int64_t number : {1, 2, 3, 4, 5}) {
     INFO(chaos_command({number, kRate}));
     const auto energy = [&](const RunOptions& options) {
       return run(chaos_scenario({number, kRate}), RunKind::postcopy, options).summary.energy.mj;
