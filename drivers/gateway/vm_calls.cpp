@@ -173,8 +173,8 @@ reactor::Result<actors::ports::Claim> Call::claim_for_vm() {
 reactor::Result<actors::ports::Claim> Call::claim_for_definition() {
   Decoder in{request_.body};
   const std::string given = in.text();
-  if (!xml::read_domain(given))
-    return Error{Errc::refused, "this is no XML of a domain with a name; see virt-xml-validate"};
+  if (const auto why = xml::why_no_domain(given))
+    return Error{Errc::refused, "this is no XML of a domain: " + *why};
   const std::string definition = xml::with_uuid(given, random_uuid().text());
   const auto facts = xml::read_domain(definition);
   if (!facts || facts->requirements.vm == VmId{})

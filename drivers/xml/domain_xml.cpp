@@ -314,19 +314,42 @@ std::string tie_of(std::string_view xml, const actors::ports::VmRequirements& ne
   return {};
 }
 
+std::optional<actors::VmId> uuid_of(const xml_node& domain) {
+  return actors::VmId::parse(lower_case(domain.child_value("uuid")));
+}
+
+/// Parses the XML into `document`. Returns why it is no domain; none: it is one.
+std::optional<std::string> load_domain(pugi::xml_document& document, std::string_view xml) {
+  if (xml.size() > kMaxDefinitionBytes)
+    return fmt::format("it is longer than {} KiB", kMaxDefinitionBytes >> 10);
+  const auto line_at = [&](std::ptrdiff_t offset) {
+    return 1 + std::ranges::count(xml.substr(0, static_cast<std::size_t>(offset)), '\n');
+  };
+  if (const auto parsed = document.load_buffer(xml.data(), xml.size()); !parsed)
+    return fmt::format("line {}: {}", line_at(parsed.offset), lower_case(parsed.description()));
+  const xml_node domain = document.child("domain");
+  if (!domain) return "its outermost element is not <domain>";
+  if (*domain.child_value("name") == '\0') return "its <domain> has no <name>";
+  if (const xml_node uuid = domain.child("uuid"); uuid && !uuid_of(domain))
+    return fmt::format("line {}: this is no UUID", line_at(uuid.offset_debug()));
+  return std::nullopt;
+}
+
 }  // namespace
+
+std::optional<std::string> why_no_domain(std::string_view xml) {
+  pugi::xml_document document;
+  return load_domain(document, xml);
+}
 
 std::optional<DomainFacts> read_domain(std::string_view xml, const std::string& host_cpu) {
   pugi::xml_document document;
-  if (xml.size() > kMaxDefinitionBytes || !document.load_buffer(xml.data(), xml.size()))
-    return std::nullopt;
+  if (load_domain(document, xml)) return std::nullopt;
   const xml_node domain = document.child("domain");
   DomainFacts out;
   VmRequirements& requirements = out.requirements;
-  const auto uuid = actors::VmId::parse(lower_case(domain.child_value("uuid")));
   requirements.name = domain.child_value("name");
-  if (requirements.name.empty() || (!uuid && domain.child("uuid"))) return std::nullopt;
-  if (uuid) requirements.vm = *uuid;
+  requirements.vm = uuid_of(domain).value_or(actors::VmId{});
   const xml_node vcpu = domain.child("vcpu");
   out.vcpus = std::max(vcpu.attribute("current").as_int(vcpu.text().as_int(1)), 1);
   requirements.memory = memory_of(domain);

@@ -20,8 +20,10 @@ struct DomainFacts {
 /// Most bytes of a domain XML, so that a host cannot fill the controller's memory.
 inline constexpr std::size_t kMaxDefinitionBytes = 256 << 10;
 
-/// Returns none unless the XML is a domain with a name, and is not too long. An invalid UUID also
-/// gives none. Without a UUID, `needs.vm` is empty.
+/// Says why the XML is no definition of a VM, with the line if that is known. None: it is one.
+std::optional<std::string> why_no_domain(std::string_view xml);
+
+/// Returns none if why_no_domain() has a reason. Without a UUID, `requirements.vm` is empty.
 /// `host_cpu` is the <cpu> of the host's capabilities, or empty if unknown. It replaces a CPU in
 /// mode host-passthrough.
 std::optional<DomainFacts> read_domain(std::string_view xml, const std::string& host_cpu = {});

@@ -211,6 +211,19 @@ TEST_CASE("domain XML: no XML, no name, no UUID: nothing") {
   CHECK_FALSE(read_domain("<domain><name>a</name><uuid>x</uuid></domain>"));
 }
 
+TEST_CASE("domain XML: the reason why it is no domain names the line") {
+  CHECK(why_no_domain("<domain>\n<name>a</name>\n<vcpu>2</cpu>\n</domain>") ==
+        "line 3: start-end tags mismatch");
+  CHECK(why_no_domain("<domain>\r\n<name>a</name>\r\n\r\n<uuid>7</uuid></domain>") ==
+        "line 4: this is no UUID");
+  CHECK(why_no_domain("<network><name>a</name></network>") ==
+        "its outermost element is not <domain>");
+  CHECK(why_no_domain("<domain/>") == "its <domain> has no <name>");
+  CHECK(why_no_domain(domain(std::string(kMaxDefinitionBytes, ' '))) ==
+        "it is longer than 256 KiB");
+  CHECK_FALSE(why_no_domain(domain("")));
+}
+
 TEST_CASE("domain XML: thousands of devices: the lists stay short, and each kind of tie is kept") {
   std::string devices;
   for (int n = 0; n < 3'000; ++n)

@@ -39,9 +39,9 @@ reactor::Result<doctor::Subjects> read_subjects(const std::vector<std::string>& 
     if (!xml.ok()) return reactor::Error{xml.error().code, word + ": " + xml.error().detail};
     auto facts = drivers::xml::read_domain(xml.value());
     if (!facts)
-      return reactor::Error{
-          reactor::Errc::malformed,
-          word + " is no <domain> with a <name>; check it with virt-xml-validate"};
+      return reactor::Error{reactor::Errc::malformed,
+                            word + " is no definition of a VM in libvirt's XML: " +
+                                drivers::xml::why_no_domain(xml.value()).value_or("")};
     out.new_vms.push_back({std::move(facts->requirements), std::move(facts->cpu),
                            drivers::xml::read_resources(xml.value())});
   }

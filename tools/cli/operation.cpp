@@ -55,8 +55,8 @@ Result<api::Place> with_definition(const DefinitionOptions& options) {
   const auto xml = reactor::read_file(options.file);
   if (!xml.ok()) return bad(xml.error().detail);
   if (!is_utf8(xml.value())) return bad("is not valid UTF-8; convert it with iconv");
-  if (!drivers::xml::read_domain(xml.value()))
-    return bad("is no definition of a VM in libvirt's XML");
+  if (const auto why = drivers::xml::why_no_domain(xml.value()))
+    return bad("is no definition of a VM in libvirt's XML: " + *why);
   std::string uuid;
   std::ifstream{"/proc/sys/kernel/random/uuid"} >> uuid;
   api::Place out = options.request;
