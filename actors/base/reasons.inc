@@ -233,6 +233,7 @@ ROW(source_full,
     "{detail} cannot leave {about} now: its shared memory would grow by {0k} during the migration, "
     "but only {1k} is free there; free some memory on {about} first"),
 ROW(forbidden, "may not run on {about}, by the rule \"{detail}\""),
+ROW(faulty_label, "stays on its host, because it has {detail}"),
 ROW(excluded, "left alone: see `manage` and `exclude` in conf.yaml, and the label `manage=no`"),
 ROW(movable_again, "can be migrated again"),
 ROW(stopped, "stopped on {about}: {detail}"),

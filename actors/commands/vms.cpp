@@ -102,6 +102,9 @@ void count_new_vms(const Pool& pool, ClusterView& cluster) {
 Result<HostId> host_for(const Pool& pool, const ports::VmRequirements& vm, const HostId& wanted) {
   if (std::string why = why_not_create(pool, vm.vm, clean(vm.name)); !why.empty())
     return refusal(std::move(why));
+  if (const auto fault = label_fault(vm)) return refusal("the VM has " + *fault);
+  if (const auto fault = label_without_host(vm.labels, pool.settings.hosts))
+    return refusal("the VM has " + *fault);
   if (wanted.text.empty()) {
     ClusterView cluster{{}, pool};
     count_new_vms(pool, cluster);

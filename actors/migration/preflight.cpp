@@ -109,9 +109,7 @@ TieText text_of(BlockerKind kind) {
     case BlockerKind::not_migratable:
       return {Check::device, "change this in the VM, and restart it"};
     case BlockerKind::faulty_label:
-      return {Check::manager,
-              "write manage=no, postcopy=no, reclaim=no, min_memory=6GiB, apart=NAME, "
-              "together=NAME or hosts=NAME, with spaces between them"};
+      return {Check::manager, "set its labels again with `virsh metadata --config --live`"};
     case BlockerKind::other_manager: return {Check::manager, "migrate it with that software"};
   }
   return {Check::device, ""};

@@ -59,6 +59,7 @@ bool is_short_of_memory(const Pool& pool, const Host& host) {
 Kib minimum_of(const Pool& pool, const VmId& vm) {
   const Vm& known = pool.vms.at(vm);
   if (!known.requirements || is_excluded(pool.settings, vm, known)) return known.max_memory;
+  if (label_fault(*known.requirements)) return known.max_memory;
   return ports::minimum_by_labels(known.requirements->labels, known.max_memory);
 }
 

@@ -4,6 +4,9 @@
 // Matching names is slow. So it is done when a VM or a rule changes, and not for each plan.
 #pragma once
 
+#include <map>
+#include <set>
+
 #include "actors/ports/preflight.h"
 #include "actors/settings.h"
 
@@ -15,6 +18,10 @@ using ports::kNoPostcopy;
 /// Returns the rule of an `apart=`, `together=` or `hosts=` label. None: the label is of another
 /// kind, or malformed.
 std::optional<VmRule> rule_of(const std::string& label);
+/// Describes the first `hosts=` label that names none of these hosts. The text continues "the VM
+/// has ...".
+std::optional<std::string> label_without_host(const std::vector<std::string>& labels,
+                                              const std::vector<HostConfig>& hosts);
 
 class RuleGroups {
  public:
@@ -39,17 +46,24 @@ class RuleGroups {
                                ports::MigrationMode usual) const;
   /// The patterns under `allow` in the VM's rules.
   std::vector<std::string> allowed_for(const VmId& vm) const;
+  /// Describes the first of these labels that is over a limit of the pool, so that its rule does
+  /// not cover all VMs with that label. The text continues "the VM has ...".
+  std::optional<std::string> over_limit(const std::vector<std::string>& labels) const;
   /// The rules of conf.yaml come first.
   const std::vector<Group>& all() const { return groups_; }
 
-  static void fields(auto& archive, auto& self) { archive("groups", self.groups_); }
+  static void fields(auto& archive, auto& self) {
+    archive("groups", self.groups_)("left_out", self.left_out_);
+  }
 
  private:
-  void join(const VmId& vm, const VmRule& rule_of_label);
+  /// False: a limit keeps the VM out of the group.
+  bool join(const VmId& vm, const VmRule& rule_of_label);
   void leave_all(const VmId& vm);
   void drop_unused_labels();
 
   std::vector<Group> groups_;
+  std::map<std::string, std::set<VmId>> left_out_;  ///< for each label: the VMs that could not join
 };
 
 }  // namespace actors

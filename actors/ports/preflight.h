@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "actors/base/fields.h"
+#include "actors/ports/labels.h"
 #include "actors/ports/memory.h"
 
 namespace actors::ports {
@@ -62,15 +63,6 @@ struct GuestCpu {
   }
 };
 
-/// Labels that affect only the VM that has them.
-inline constexpr std::string_view kLeaveAlone = "manage=no", kNoPostcopy = "postcopy=no";
-
-/// True if the label has one of nemuri's keys, but nemuri does not understand it: `manage=false`.
-bool is_faulty_label(std::string_view label);
-/// The least memory that the guest of a VM keeps: `min_memory=6GiB`, `min_memory=75%`, or else
-/// half. With `reclaim=no` or a faulty label, it keeps all.
-Kib minimum_by_labels(const std::vector<std::string>& labels, Kib size);
-
 /// What a VM needs from a host, according to its domain XML.
 struct VmRequirements {
   VmId vm;
@@ -91,6 +83,13 @@ struct VmRequirements {
     archive("labels", self.labels)("fills_memory", self.fills_memory)("balloon", self.balloon);
   }
 };
+
+/// Why a label of the VM does not count, as in fault_of_labels(). None: all labels count.
+inline std::optional<std::string> label_fault(const VmRequirements& vm) {
+  for (const Blocker& blocker : vm.blockers)
+    if (blocker.kind == BlockerKind::faulty_label) return blocker.what;
+  return fault_of_labels(vm.labels);
+}
 
 /// A kind of guest that a host can run: virtualization type, architecture and machine types.
 struct GuestKind {

@@ -153,9 +153,29 @@ std::optional<Reason> Inspector::find_shared_disk(const VmId& id, const Vm& vm) 
   return std::nullopt;
 }
 
+// If a label is over a limit, all VMs with that label stay. Otherwise a `together` group would move
+// without the VMs that could not join it.
+std::optional<Reason> Inspector::find_label_fault(const VmId& id, const Vm& vm) {
+  if (!vm.requirements) return std::nullopt;
+  if (const auto fault = label_fault(*vm.requirements))
+    return Reason{.code = faulty_label, .detail = *fault};
+  if (const auto fault = label_without_host(vm.requirements->labels, pool_.settings.hosts))
+    return Reason{.code = faulty_label, .detail = *fault};
+  const auto limit = pool_.rules.over_limit(vm.requirements->labels);
+  if (!limit) return std::nullopt;
+  sharing_.insert(id);
+  for (const RuleGroups::Group& group : pool_.rules.all())
+    if (group.from_label && group.rule.together && has_label(vm, group.rule.vms.front()))
+      sharing_.insert(group.vms.begin(), group.vms.end());
+  return Reason{.code = faulty_label, .detail = *limit};
+}
+
 void Inspector::tick() {
-  for (const VmId& vm : std::exchange(sharing_, {}))
-    if (pool_.vms.contains(vm)) judge(vm);
+  for (const VmId& vm : std::exchange(sharing_, {})) {
+    if (!pool_.vms.contains(vm)) continue;
+    pool_.regroup(vm);
+    judge(vm);
+  }
 }
 
 std::optional<Reason> Inspector::why_unmovable(const VmId& id, Vm& vm) {
@@ -165,6 +185,7 @@ std::optional<Reason> Inspector::why_unmovable(const VmId& id, Vm& vm) {
   if (auto why = find_shared_disk(id, vm)) return why;
   if (vm.manual_action == broken_by_owner) return Reason{.code = broken_by_owner};
   if (pool_.is_in_repair(id)) return Reason{.code = in_repair};
+  if (auto why = find_label_fault(id, vm)) return why;
   if (is_excluded(pool_.settings, id, vm)) return Reason{.code = excluded};
   if (!vm.listed) return Reason{.code = not_in_samples, .about = vm.actor.host().text};
   if (vm.manual_action) return Reason{.code = *vm.manual_action};

@@ -29,7 +29,7 @@ class Inspector {
   /// The VMs about which the host's agent reports something new.
   void judge_listed(const Host& host);
 
-  /// The VMs that share a disk, because the other VM may have ended.
+  /// The VMs that share a disk, or a label that is over a limit. The other VMs may have ended.
   void tick();
 
   static void fields(auto& archive, auto& self) {
@@ -41,13 +41,14 @@ class Inspector {
   void learn(Host& host, const ports::Inspection& inspection);
   void learn_cpus(Host& from, const std::vector<ports::GuestCpu>& cpus);
   std::optional<Reason> find_shared_disk(const VmId& id, const Vm& vm);
+  std::optional<Reason> find_label_fault(const VmId& id, const Vm& vm);
   std::optional<Reason> why_unmovable(const VmId& id, Vm& vm);
   std::optional<std::string> find_alternative(const VmId& id, Vm& vm);
 
   TurnContext& context_;
   Pool& pool_;
   Vms& vms_;
-  std::set<VmId> sharing_;
+  std::set<VmId> sharing_;      ///< see tick()
   std::set<VmId> unplaceable_;  ///< each other host has its own reason against them
 };
 

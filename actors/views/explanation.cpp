@@ -62,7 +62,7 @@ class Explainer {
       say("now", one->reason());
     if (pool_.settings.reclaim) say("memory", about_memory(id, vm));
     if (vm.last_error) say("earlier", *vm.last_error);
-    if (vm.requirements) say_labels(id, vm.requirements->labels);
+    if (vm.requirements) say_labels(vm.requirements->labels);
     for (const Host* host : pool_.in_order())
       say(host->name().text, host->name() == actor.host()     ? "runs here"
                              : host->name() == actor.target() ? "it moves here"
@@ -92,16 +92,16 @@ class Explainer {
     return {name, std::string{state}, now_ - since, std::move(lines_)};
   }
 
-  void say_labels(const VmId& vm, const std::vector<std::string>& labels) {
-    for (const std::string& label : labels) {
-      const auto has_it = [&](const RuleGroups::Group& group) {
-        return group.from_label && group.rule.vms == std::vector{label} && group.has(vm);
-      };
-      const bool is_rule = label == kLeaveAlone || label == kNoPostcopy ||
-                           std::ranges::any_of(pool_.rules.all(), has_it);
-      say("label",
-          in_quotes(label) + (is_rule ? " is a rule" : " counts only if conf.yaml names it"));
-    }
+  void say_labels(const std::vector<std::string>& labels) {
+    for (const std::string& label : labels)
+      say("label", in_quotes(label) + meaning_of(label));
+  }
+
+  const char* meaning_of(const std::string& label) const {
+    if (ports::is_faulty_label(label)) return " is not understood";
+    if (label_without_host({label}, pool_.settings.hosts)) return " names no host";
+    if (pool_.rules.over_limit({label})) return " is over a limit";
+    return ports::is_for_nemuri(label) ? " is a rule" : " counts only if conf.yaml names it";
   }
 
   void why_awake_now(const Host& host) {

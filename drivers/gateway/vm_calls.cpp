@@ -179,6 +179,8 @@ reactor::Result<actors::ports::Claim> Call::claim_for_definition() {
   const auto facts = xml::read_domain(definition);
   if (!facts || facts->requirements.vm == VmId{})
     return Error{Errc::refused, "the domain's UUID is not valid"};
+  if (const auto fault = label_fault(facts->requirements))
+    return Error{Errc::refused, "the VM has " + *fault};
   request_.body = Encoder{}.text(definition).raw(in.rest()).take();
   Claim out{request_.procedure == proc::create_xml ? Claim::Kind::start : Claim::Kind::vm,
             {},

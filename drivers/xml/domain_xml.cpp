@@ -7,12 +7,11 @@
 #include <algorithm>
 #include <array>
 #include <cctype>
-#include <iterator>
 #include <map>
 #include <pugixml.hpp>
-#include <sstream>
 
 #include "actors/base/text.h"
+#include "drivers/xml/labels_xml.h"
 #include "drivers/xml/node_text.h"
 #include "reactor/invariant.h"
 
@@ -249,31 +248,12 @@ void read_blockers(const xml_node& domain, VmRequirements& into) {
 // Shortens the lists, because the controller keeps them for each VM, and a host can report
 // thousands of VMs. Some ties of each kind remain, which is enough to keep the VM from moving.
 void keep_short(VmRequirements& requirements) {
-  constexpr std::size_t kMaxOfAKind = 4, kMaxSizes = 16, kMaxLabels = 64;
+  constexpr std::size_t kMaxOfAKind = 4, kMaxSizes = 16;
   std::map<BlockerKind, std::size_t> seen;
   std::erase_if(requirements.blockers,
                 [&](const Blocker& one) { return ++seen[one.kind] > kMaxOfAKind; });
   requirements.page_sizes.resize(std::min(requirements.page_sizes.size(), kMaxSizes));
-  requirements.labels.resize(std::min(requirements.labels.size(), kMaxLabels));
   requirements = VmRequirements{requirements};  // a copy has no spare capacity
-}
-
-// Whoever sets the labels chooses the prefix (`virsh metadata --key`). Only the namespace is fixed.
-bool has_labels(const xml_node& node) {
-  const std::string name = node.name();
-  const std::string declaration = "xmlns:" + name.substr(0, name.find(':'));
-  const bool ours = attribute(node, declaration.c_str()) == "urn:nemuri";
-  return name == "nemuri:labels" || (ours && name.ends_with(":labels"));
-}
-
-// Reads the VM's labels, which the operator's rules use. White space separates them.
-std::vector<std::string> read_labels(const xml_node& metadata) {
-  constexpr std::size_t kMaxBytes = 4'096;
-  std::string text;
-  for (const xml_node& piece : metadata.find_child(has_labels))  // comments split the text
-    text.append(piece.value()).append(" ");
-  std::istringstream words{text.substr(0, kMaxBytes)};
-  return {std::istream_iterator<std::string>{words}, {}};
 }
 
 std::string digest_of(const std::string& text) {
@@ -309,6 +289,7 @@ std::string tie_of(std::string_view xml, const actors::ports::VmRequirements& ne
     return "has the label manage=no, so its old host may start it by itself";
   if (has("<tpm")) return "has TPM state on that host, without which encrypted disks stay locked";
   if (has("<nvram")) return "has UEFI variables on that host, such as its boot entries";
+  if (const auto fault = label_fault(needs)) return "has " + *fault;
   for (const actors::ports::Blocker& blocker : needs.blockers)
     if (!allows_precopy(blocker.kind)) return "is bound to that host: " + blocker.what;
   return {};
@@ -358,12 +339,9 @@ std::optional<DomainFacts> read_domain(std::string_view xml, const std::string& 
   requirements.arch = attribute(type, "arch");
   requirements.machine = attribute(type, "machine");
   read_blockers(domain, requirements);
-  requirements.labels = read_labels(domain.child("metadata"));
-  if (const auto label = std::ranges::find_if(requirements.labels, actors::ports::is_faulty_label);
-      label != requirements.labels.end())
-    requirements.blockers.push_back(
-        {BlockerKind::faulty_label,
-         "a label that nemuri does not understand (" + actors::clean_name(*label) + ")"});
+  Labels labels = read_labels(domain);
+  requirements.labels = std::move(labels.words);
+  if (labels.fault) requirements.blockers.push_back({BlockerKind::faulty_label, *labels.fault});
   keep_short(requirements);
   out.cpu = read_cpu(domain, requirements, host_cpu);
   if (out.cpu) requirements.cpu = out.cpu->id;

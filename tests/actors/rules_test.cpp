@@ -158,6 +158,23 @@ TEST_CASE("rules: labels: 32 VMs can be together, and any number apart") {
     rules.set(vm_id(std::to_string(n)), "vm", {"together=a", "apart=b"});
   CHECK(rules.all().at(0).vms.size() == 32);
   CHECK(rules.all().at(1).vms.size() == 100);
+  CHECK(rules.over_limit({"together=a"}));
+  CHECK_FALSE(rules.over_limit({"apart=b"}));
+}
+
+TEST_CASE("rules: labels: each label of a VM counts, up to 256 different ones in a pool") {
+  RuleGroups rules;
+  std::vector<std::string> labels;
+  for (int n = 0; n < 256; ++n)
+    labels.push_back("apart=g" + std::to_string(n));
+  rules.set(vm_id("first"), "first", labels);
+  CHECK(rules.all().size() == 256);
+  CHECK_FALSE(rules.over_limit(labels));
+  rules.set(vm_id("late"), "late", {"hosts=h1"});
+  CHECK(rules.over_limit({"hosts=h1"}).value_or("").find("at most 256") != std::string::npos);
+  rules.remove(vm_id("first"));
+  rules.set(vm_id("late"), "late", {"hosts=h1"});
+  CHECK_FALSE(rules.over_limit({"hosts=h1"}));
 }
 
 TEST_CASE("rules: at_most: of many VMs on one host, all but the first ones break the rule") {

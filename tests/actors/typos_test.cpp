@@ -1,6 +1,8 @@
 // A typo in a safety setting must not leave a VM unprotected in silence.
+#include "actors/views/explanation.h"
 #include "actors/views/status.h"
 #include "tests/actors/pools.h"
+#include "tests/actors/requests.h"
 
 using namespace actors;
 
@@ -13,6 +15,103 @@ TEST_CASE("typos: a known key needs a known value") {
   for (const char* label :
        {"manage=no", "manage=yes", "postcopy=no", "hosts=rack-1", "team=a/b", "manager=anna"})
     CHECK_FALSE_MESSAGE(ports::is_faulty_label(label), std::string{label});
+}
+
+TEST_CASE("typos: a misspelled key gets its correct form, and a similar word stays a free label") {
+  for (const auto& [label, form] : {std::pair{"host=rack3", "hosts=NAME"},
+                                    {"appart=web", "apart=NAME"},
+                                    {"togehter=shop", "together=NAME"},
+                                    {"mange=no", "manage=no"},
+                                    {"nemuri.manage=no", "manage=no"},
+                                    {"\"manage=no\"", "manage=no"},
+                                    {"no-postcopy", "postcopy=no"},
+                                    {"reclam=off", "reclaim=no"},
+                                    {"min_mem=3GiB", "min_memory=6GiB"}}) {
+    const std::string fault = ports::fault_of_labels({"prod", label}).value_or(label);
+    CHECK_MESSAGE(fault.find(std::string{"; write "} + form) != std::string::npos, fault);
+  }
+  CHECK_FALSE(ports::fault_of_labels({"host", "costs=12", "part=2", "hostname=db", "backup=no",
+                                      "managed", "postgres=no", "", "="}));
+}
+
+namespace {
+
+std::string explained(const World& world, World::Name vm) {
+  std::string out;
+  const auto explanation = explanation_of(world.now(), world.reconciler(), vm);
+  for (const auto& line : explanation.value().lines)
+    out += line.why + '\n';
+  return out;
+}
+
+}  // namespace
+
+TEST_CASE("typos: a VM with a faulty label stays, and the tail and `explain` say why") {
+  World world{pool_of(0, 2)};
+  world.add("a", "s1");
+  world.vm("a").labels = {"reclaim=no", "host=s1"};
+  SUBCASE("alone") {}
+  SUBCASE("beside manage=no") {
+    world.vm("a").labels.emplace_back("manage=no");
+  }
+  world.run(1min);
+  world.give(input::MaintenanceAsked{{"s1"}, true});
+  world.run(5min);
+  CHECK(world.migrations().empty());
+  CHECK(world.count("a", ReasonCode::faulty_label) == 1);
+  const std::string text = explained(world, "a");
+  for (const char* part :
+       {"write hosts=NAME", "\"host=s1\" is not understood", "\"reclaim=no\" is a rule"})
+    CHECK_MESSAGE(text.find(part) != std::string::npos, text);
+}
+
+TEST_CASE("typos: a new VM with a faulty label gets no host") {
+  World world{pool_of(0, 2)};
+  world.run(1min);
+  ports::VmRequirements vm{vm_id("new"), "new", {1 << 20}, "kvm"};
+  REQUIRE(requests::decide(world, api::Place{}, vm).ok());
+  vm.labels = {"host=s2"};
+  const auto decision = requests::decide(world, api::Place{}, vm);
+  REQUIRE_FALSE(decision.ok());
+  CHECK(decision.error().detail.starts_with("the VM has the label \"host=s2\""));
+}
+
+TEST_CASE("typos: `hosts=` without such a host is a fault, until a host gets that label") {
+  Settings settings = pool_of(0, 2);
+  World world{settings};
+  world.add("a", "s1");
+  world.vm("a").labels = {"hosts=rack9"};
+  world.run(1min);
+  CHECK(world.count("a", ReasonCode::faulty_label) == 1);
+  CHECK(explained(world, "a").find("\"hosts=rack9\" names no host") != std::string::npos);
+  ports::VmRequirements vm{vm_id("new"), "new", {1 << 20}, "kvm"};
+  vm.labels = {"hosts=s3"};
+  const auto decision = requests::decide(world, api::Place{}, vm);
+  REQUIRE_FALSE(decision.ok());
+  CHECK(decision.error().detail.find("no host has this name or label") != std::string::npos);
+  settings.hosts.back().labels = {"rack9"};
+  world.set(settings);
+  CHECK(world.run_until([&] { return world.place("a") == "s2"; }));
+}
+
+TEST_CASE("typos: no VM of a `together` group moves while the group is over its limit") {
+  constexpr int kVms = 33;
+  World world{pool_of(0, 2)};
+  for (const char* host : {"s1", "s2"})
+    world.hardware(host).memory = {128 << 20};
+  for (int n = 0; n < kVms; ++n) {
+    world.add("vm" + std::to_string(n), "s1", 5, 1);
+    world.vm("vm" + std::to_string(n)).labels = {"together=shop"};
+  }
+  world.run(1min);
+  world.give(input::MaintenanceAsked{{"s1"}, true});
+  world.run(2min);
+  CHECK(world.pool().in_state(VmState::unmanaged).size() == kVms);
+  CHECK(world.migrations().empty());
+  CHECK(explained(world, "vm7").find("at most 32 VMs") != std::string::npos);
+  world.stop("vm7");
+  CHECK(world.run_until([&] { return world.seen("s2").use.residents.size() == kVms - 1; }));
+  world.check_replays();
 }
 
 TEST_CASE("typos: a guest keeps its highest minimum, and all its memory after a typo") {

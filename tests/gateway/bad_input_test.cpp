@@ -161,6 +161,17 @@ TEST_CASE_FIXTURE(Socket, "gateway: a kept definition shows its password only on
   }
 }
 
+TEST_CASE_FIXTURE(Socket, "gateway: a definition is refused with its line, or its faulty label") {
+  const auto refusal_of = [&](const std::string& inside) {
+    const std::string xml = "<domain><name>mail</name>\n" + inside + "</domain>";
+    return call(Encoder{}.text(xml).number(0).call(proc::create_xml)).value().body;
+  };
+  CHECK(refusal_of("<vcpu>2</cpu>").find("line 2") != std::string::npos);
+  CHECK(refusal_of("<metadata><labels>manage=no</labels></metadata>").find("libvirt would drop") !=
+        std::string::npos);
+  CHECK(broker.claims == 0);
+}
+
 TEST_CASE_FIXTURE(Socket, "gateway: downloads that the client never finishes hold nothing") {
   answer(reaches_host({proc::list_pools}), "");
   client.read();

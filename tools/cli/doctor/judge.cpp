@@ -47,11 +47,20 @@ Cell cell_of(Move move, const HostSeen& target) {
   return cell;
 }
 
-Row row_of(const PoolSeen& pool, const actors::Settings& settings, const HostSeen& source,
-           const VmRequirements& vm) {
+actors::RuleGroups rules_of(const PoolSeen& pool, const actors::Settings& settings) {
   actors::RuleGroups rules;
   rules.use(settings.rules);
-  rules.set(vm.vm, vm.name, vm.labels);
+  for (const HostSeen& host : pool.hosts)
+    for (const VmRequirements& vm : host.inspection.vms)
+      rules.set(vm.vm, vm.name, vm.labels);
+  return rules;
+}
+
+Row row_of(const PoolSeen& pool, const actors::Settings& settings, const actors::RuleGroups& rules,
+           const HostSeen& source, VmRequirements vm) {
+  for (const auto& fault :
+       {actors::label_without_host(vm.labels, settings.hosts), rules.over_limit(vm.labels)})
+    if (fault) vm.blockers.push_back({actors::ports::BlockerKind::faulty_label, *fault});
   Move move{.vm = vm,
             .source = side_of(source),
             .target = {},
@@ -89,15 +98,18 @@ std::optional<Row> judge(PoolSeen pool, const actors::Settings& settings, const 
   if (home == pool.hosts.end() || !home->probed) return std::nullopt;
   home->probed_vms[vm.requirements.vm] = probed_for(vm, *home);
   if (vm.cpu) home->inspection.cpus.push_back(*vm.cpu);
-  return row_of(pool, settings, *home, vm.requirements);
+  actors::RuleGroups rules = rules_of(pool, settings);
+  rules.set(vm.requirements.vm, vm.requirements.name, vm.requirements.labels);
+  return row_of(pool, settings, rules, *home, vm.requirements);
 }
 
 std::vector<Row> judge(const PoolSeen& pool, const actors::Settings& settings) {
+  const actors::RuleGroups rules = rules_of(pool, settings);
   std::vector<Row> rows;
   for (const HostSeen& source : pool.hosts) {
     const std::size_t first = rows.size();
     for (const VmRequirements& vm : source.inspection.vms)
-      rows.push_back(row_of(pool, settings, source, vm));
+      rows.push_back(row_of(pool, settings, rules, source, vm));
     std::sort(rows.begin() + static_cast<std::ptrdiff_t>(first), rows.end(),
               [](const Row& a, const Row& b) { return a.name < b.name; });
   }
