@@ -183,13 +183,35 @@ void qemu(const Move& move, Report& report) {
                "QEMU {} on {}: resuming a broken postcopy needs 3.0.0 or later",
                version_text(side->capabilities->qemu_version), side->host.text);
   }
-  if (!move.source.capabilities || !move.target.capabilities) return;
-  const auto from = move.source.capabilities->qemu_version,
-             to = move.target.capabilities->qemu_version;
-  if (ports::release_of(to) < ports::release_of(from))
-    report.add(precopy, Check::qemu, "upgrade QEMU of the target",
-               "QEMU {} on {} is older than {} on {}, and may reject the VM", version_text(to),
-               move.target.host.text, version_text(from), move.source.host.text);
+}
+
+// The target's QEMU loads the state of the devices only after the switch. If it rejects that state,
+// a postcopy loses the VM, but a precopy only fails. libvirt chooses the options of the devices, so
+// its release counts, too.
+void equal_versions(const Move& move, Report& report) {
+  const ports::HostCapabilities *from = move.source.capabilities, *to = move.target.capabilities;
+  if (!from || !to) return;
+  const auto differs = [&](Check check, const char* program, std::int64_t here,
+                           std::int64_t there) {
+    report.add(precopy, check, "install the same version on all hosts",
+               "{} {} on {} is {} than {} on {}, and may reject the VM", program,
+               version_text(there), move.target.host.text, there < here ? "older" : "newer",
+               version_text(here), move.source.host.text);
+  };
+  if (from->qemu_version != to->qemu_version)
+    differs(Check::qemu, "QEMU", from->qemu_version, to->qemu_version);
+  if (ports::release_of(from->libvirt_version) != ports::release_of(to->libvirt_version))
+    differs(Check::libvirt, "libvirt", from->libvirt_version, to->libvirt_version);
+}
+
+// The target's libvirt takes the locks of the disks only after the switch. If that fails, it
+// destroys its copy, and only a precopy can continue on the source.
+void lock_manager(const Move& move, Report& report) {
+  const HostFacts* facts = facts_of(move.target);
+  if (!facts || !facts->lock_manager) return;
+  report.add(precopy, Check::disk, "nothing to do: a precopy is safe with these locks",
+             "{} locks disks with {}, so a postcopy would lose the VM if a lock is refused",
+             move.target.host.text, as_name(*facts->lock_manager));
 }
 
 void emulation(const Move& move, Report& report) {
@@ -385,9 +407,10 @@ void agent(const Move& move, Report& report) {
                  side->host.text);
 }
 
-constexpr std::array kChecks{blockers,     resources,   libvirt,    qemu,   emulation, guest_kind,
-                             cpu,          userfaultfd, huge_pages, memory, name,      half_started,
-                             saved_before, same_host,   address,    clock,  agent};
+constexpr std::array kChecks{blockers,     resources, libvirt,    qemu,         equal_versions,
+                             lock_manager, emulation, guest_kind, cpu,          userfaultfd,
+                             huge_pages,   memory,    name,       half_started, saved_before,
+                             same_host,    address,   clock,      agent};
 
 std::optional<Finding> first_finding(const Move& move, Severity min) {
   Report report{move, min};
@@ -434,7 +457,7 @@ ports::MigrationMode safe_mode(const Move& move) {
   if (move.mode == MigrationMode::precopy) return move.mode;
   if (!precopy_is_safe(move)) return MigrationMode::postcopy;
   Report report{move, precopy};
-  for (const auto check : {blockers, libvirt, qemu, userfaultfd})
+  for (const auto check : {blockers, libvirt, qemu, equal_versions, lock_manager, userfaultfd})
     check(move, report);
   return report.found().empty() ? move.mode : MigrationMode::precopy;
 }

@@ -229,6 +229,8 @@ struct HostFacts {
   std::optional<std::vector<std::string>> addresses{};
   /// The revision of the pool's access list that it has installed. None: it has not joined.
   std::optional<std::string> access_list{};
+  /// `lock_manager` in qemu.conf: "lockd" or "sanlock". None: libvirt itself locks no disks.
+  std::optional<std::string> lock_manager{};
   static void fields(auto& archive, auto& self) {
     archive("v", self.version)("userfaultfd", self.userfaultfd)("qemu_user", self.qemu_user);
     archive("first_port", self.first_port)("last_port", self.last_port);
@@ -237,7 +239,7 @@ struct HostFacts {
     archive("manager_postcopy", self.manager_postcopy)("services", self.services);
     archive("objects", self.objects)("link_mbit", self.link_mbit);
     archive("migration_tls", self.migration_tls)("addresses", self.addresses);
-    archive("access_list", self.access_list);
+    archive("access_list", self.access_list)("lock_manager", self.lock_manager);
   }
   friend bool operator==(const HostFacts&, const HostFacts&) = default;
 };

@@ -81,13 +81,16 @@ TEST_CASE("target check: an operator's migration is checked anew") {
   CHECK(not_ready_alerts(world) == 0);
 }
 
-TEST_CASE("target check: precopy only towards the host that cannot resume a postcopy") {
+TEST_CASE("target check: precopy only to and from the host with another libvirt") {
   World world = quiet_world();
   world.host("s1").libvirt_version = 11'003'000;
   make_active(world);
   world.load("a", 10);
   REQUIRE(world.run_until([&] { return world.parked("a"); }));
   CHECK(world.migrations().at(0).call.method.mode == ports::MigrationMode::precopy);
-  CHECK(world.migrations().at(1).call.method.mode == ports::MigrationMode::automatic);
-  CHECK(world.count("a", ReasonCode::by_precopy) == 1);
+  CHECK(world.migrations().at(1).call.method.mode == ports::MigrationMode::precopy);
+  world.give(input::MoveAsked{vm_id("a"), {"s2"}});
+  REQUIRE(world.run_until([&] { return world.place("a") == "s2"; }));
+  CHECK(world.migrations().at(2).call.method.mode == ports::MigrationMode::automatic);
+  CHECK(world.count("a", ReasonCode::by_precopy) == 2);
 }

@@ -41,6 +41,14 @@ TEST_CASE("host facts: an empty qemu.conf: libvirt's own ports, user not known")
   CHECK(facts == HostFacts{});
 }
 
+TEST_CASE("host facts: the lock manager of qemu.conf") {
+  HostFacts facts;
+  read_qemu_conf("#lock_manager = \"sanlock\"\nlock_manager = \"nop\"", facts);
+  CHECK_FALSE(facts.lock_manager);
+  read_qemu_conf("lock_manager = \"lockd\"", facts);
+  CHECK(facts.lock_manager == "lockd");
+}
+
 TEST_CASE("host facts: with a list of its own devices, QEMU may not get /dev/userfaultfd") {
   HostFacts facts{.userfaultfd = Userfaultfd::device, .qemu_user = {}, .address_here = {}};
   read_qemu_conf("#namespaces = []", facts);

@@ -197,6 +197,7 @@ void read_qemu_conf(std::string_view text, HostFacts& facts) {
   read_pairs(text, [&](std::string_view key, std::string_view value) {
     const auto port = actors::to_number(value);
     if (key == "user") facts.qemu_user = value;
+    if (key == "lock_manager" && value != "nop") facts.lock_manager = value;
     if ((key == "namespaces" || key == "cgroup_device_acl") &&
         facts.userfaultfd == Userfaultfd::device)
       facts.userfaultfd = Userfaultfd::root;  // libvirt may then withhold the device
