@@ -277,7 +277,9 @@ HostView* ClusterView::place(VmView& vm, Partners partners) {
   return best(cpu, memory, full_memory, &vm.vm->actor, [&](const HostView& host) {
     const auto& max = host.host->terms.admission.vms;
     if (group.size() > 1 && cpu.now > host.max.cpu) return false;  // even if the host is empty
-    return (!max || host.vms < *max) && !why_not(vm, host, partners);
+    const auto may_go = [&](const VmView* each) { return !why_not(*each, host, partners); };
+    if (max && host.vms >= *max) return false;
+    return partners == Partners::follow ? std::ranges::all_of(group, may_go) : may_go(&vm);
   });
 }
 

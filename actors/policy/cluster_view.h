@@ -106,7 +106,7 @@ class ClusterView {
 
   /// A good target for a VM that must move: the fullest host in use that has room for its usual
   /// load, too. Otherwise the empty host that is ready first. Hosts that the VM failed to reach
-  /// come last. Null: no host can take the VM.
+  /// come last. Partners that follow must be allowed there, too. Null: no host can take the VM.
   HostView* place(VmView& vm, Partners partners);
   /// The same for a VM that does not exist yet.
   HostView* place(const ports::VmRequirements& vm);

@@ -49,6 +49,12 @@ bool follows_partner(const Pool& pool, const ClusterView& cluster, const VmId& v
   });
 }
 
+// True if the VM would split its `together` group by leaving now.
+bool has_fixed_partner(ClusterView& cluster, VmView& vm) {
+  return std::ranges::any_of(cluster.group_of(vm),
+                             [&](const VmView* other) { return other != &vm && !other->movable; });
+}
+
 // A move goes on if the VM must leave anyway by now, or if a partner may have left already.
 bool leaves_only_to_save(const Pool& pool, const VmId& vm, const Host& host) {
   const auto binds = [&](const RuleGroups::Group& group) {
@@ -93,7 +99,11 @@ Plan evacuate(ClusterView& cluster) {
       if (!stays && (has_target || actor.fixed(cluster.now()))) continue;
       auto need = why_leave(pool, cluster, *host, vm);
       if (!need) continue;
-      HostView* to = stays ? nullptr : cluster.place(cluster.vm(vm), need->partners);
+      const bool waits = !stays && need->partners == Partners::follow &&
+                         has_fixed_partner(cluster, cluster.vm(vm));
+      if (waits)
+        need->stays = {.code = ReasonCode::partner_stays, .detail = as_name(pool.name_of_vm(vm))};
+      HostView* to = stays || waits ? nullptr : cluster.place(cluster.vm(vm), need->partners);
       if (!to)
         in_vain.push_back({host->name(), why_must_stay(pool, vm).value_or(need->stays)});
       else if (cluster.vm(vm).movable && (to->has_ticket() || follows_partner(pool, cluster, vm)))

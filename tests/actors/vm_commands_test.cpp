@@ -207,6 +207,34 @@ TEST_CASE("maintenance: VMs that belong together go to a host with room for all 
   CHECK(world.place("b") == "h3");
 }
 
+TEST_CASE("maintenance: VMs that belong together go to a host that can run each of them") {
+  for (const char* picky : {"a", "b"}) {
+    World world = small_hosts(
+        3, {{.vms = {"a", "b"}, .together = true}, {.vms = {picky}, .hosts = {"h1", "h3"}}});
+    world.give(input::MaintenanceAsked{{"h1"}, true});
+    world.run(2min);
+    CHECK(world.place("a") == "h3");
+    CHECK(world.place("b") == "h3");
+    CHECK(world.migrations().size() == 2);
+  }
+}
+
+TEST_CASE("maintenance: a VM waits for a partner that cannot move yet") {
+  for (const char* held : {"a", "b"}) {
+    World world = small_hosts(2, {{.vms = {"a", "b"}, .together = true}});
+    const Inhibitor backup{.id = {.vm = vm_id(held), .name = "backup"}};
+    world.give(input::InhibitAsked{backup});
+    world.give(input::MaintenanceAsked{{"h1"}, true});
+    world.run(5min);
+    CHECK(world.migrations().empty());
+    CHECK(world.count("h1", ReasonCode::partner_stays) == 1);
+    world.give(input::InhibitEnded{backup.id});
+    world.run(2min);
+    CHECK(world.place("a") == "h2");
+    CHECK(world.place("b") == "h2");
+  }
+}
+
 TEST_CASE("start: refused while somebody starts the VM on a host that has no definition of it") {
   World world = small_hosts(2);
   world.come_up("h2");
