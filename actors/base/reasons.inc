@@ -117,6 +117,9 @@ ROW(provides_services,
 ROW(maintenance_begun,
     "in maintenance: nemuri moves its VMs away and moves no VM to it, and neither wakes it nor "
     "puts it to sleep; to end this, type nemuri maintenance --end {about}"),
+ROW(alarm_must_end,
+    "is woken once, because its clock would otherwise switch it on during the maintenance "
+    "(power.max_sleep); wait until it is awake, and then shut it down"),
 ROW(maintenance_over, "maintenance has ended; nemuri uses the host as before"),
 ROW(host_reboots, "has no VMs, and is told to reboot"),
 ROW(reboot_announced, "its reboot has begun"),

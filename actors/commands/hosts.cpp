@@ -38,9 +38,10 @@ void say_empty(const Pool& pool, const std::vector<HostId>& hosts, std::vector<s
   std::string end = "When you are done: nemuri maintenance --end";
   for (const HostId& id : hosts) {
     const Host& host = pool.hosts.at(id);
-    if (host.actor.state() == HostState::asleep && host.actor.record().alarm_works() == true)
+    if (host.actor.state() == HostState::asleep && host.actor.record().alarm_works() != false &&
+        host.actor.profile().max_sleep > Duration{})
       out.push_back(id.text +
-                    " is off, but its clock will switch it on (power.max_sleep); unplug it before "
+                    " sleeps, and its clock may switch it on (power.max_sleep); unplug it before "
                     "you open it");
     out.push_back(why_may_be_on(host)
                       ? id.text + " has not answered, so nemuri cannot see whether VMs run there"
@@ -140,7 +141,9 @@ void add_what_is_left(const Context& context, const Host& host, std::vector<std:
   for (const VmId& vm : host.use.residents)
     out.push_back(why_still_there(vm_status(context.now, context.reconciler, vm)));
   if (host.limits.duty) out.push_back(name + " " + to_text(*host.limits.duty));
-  if (state != awake && state != asleep && state != switched_off)
+  const bool stays_off =
+      state == switched_off || (state == asleep && !host.actor.power().is_wanted());
+  if (state != awake && !stays_off)
     out.push_back(fmt::format("{} is {}", name, name_of(state)));
   else if (Pool::needed_by(host) > 0 && host.use.residents.empty())
     out.push_back(name + " may still have a part of a VM; see nemuri status");

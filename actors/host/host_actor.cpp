@@ -41,6 +41,7 @@ void HostActor::update_profile(const HostContext& context) {
     if (const auto mode = sleep_mode(config_, *info_->facts); mode != record_.sleep_mode())
       edit_record().set_sleep_mode(mode);
   profile_ = power_profile(context.now, config_, record_, context.settings.power);
+  if (state() == waking) profile_.wake_methods = config_.wake_methods;  // also in a maintenance
 }
 
 void HostActor::report_sleep_mode(const HostContext& context) const {
@@ -301,6 +302,19 @@ void HostActor::maintain(const HostContext& context, bool on, std::optional<Inst
   if (on) return;
   quarantined_until_.reset();  // its operator has repaired it
   use(context, {"its maintenance has just ended"});
+}
+
+bool HostActor::has_alarm() const {
+  const bool ignores_alarm = profile_.powers_off() && record_.alarm_works() == false;
+  if (profile_.max_sleep == Duration{} || ignores_alarm || power_.reboots()) return false;
+  const bool announced_sleep = info_ && info_->state == ports::AgentState::down;
+  return state() == suspending ||
+         (state() == asleep && announced_sleep && record_.last_power() == LastPower::asleep);
+}
+
+void HostActor::wake_to_end_alarm(const HostContext& context) {
+  report(context, {alarm_must_end});
+  tell(context, ManualUse{.how = "its maintenance has begun", .wake = true, .until = context.now});
 }
 
 void HostActor::declare_dead(const HostContext& context) {

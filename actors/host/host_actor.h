@@ -160,6 +160,10 @@ class HostActor {
   void use(const HostContext& context, ManualUse how);
   void release(const HostContext& context);
   void maintain(const HostContext& context, bool on, std::optional<reactor::Instant> until);
+  /// True if the host sleeps or falls asleep, and its clock is set to wake it (`power.max_sleep`).
+  bool has_alarm() const;
+  /// Wakes the host although it is in maintenance. Only a running host can cancel its alarm.
+  void wake_to_end_alarm(const HostContext& context);
   /// Begins a maintenance without an end, so that nemuri does not wake the host.
   void declare_dead(const HostContext& context);
   /// nemuri cuts its power, so it must not be woken afterwards.

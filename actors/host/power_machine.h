@@ -135,6 +135,8 @@ class PowerMachine {
   bool refused_sleep() const { return refused_; }
   /// True if the last command to go down was a reboot.
   bool reboots() const { return reboots_; }
+  /// True if somebody has asked for a wake, and the host is not awake yet.
+  bool is_wanted() const { return wanted_; }
   /// The last wake: what was tried, and since when.
   const Waking& last_wake() const { return waking_; }
 

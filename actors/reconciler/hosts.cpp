@@ -306,8 +306,14 @@ void Hosts::take(const input::PowerDone& event) {
   tell(event.host, [&](HostActor& host) { host.power_read(turn(), event.power); });
 }
 
+// The wake comes only at the begin of a maintenance, while its operator waits for the command.
+// Later, somebody may have opened the machine.
 void Hosts::take(const input::MaintenanceAsked& event) {
-  tell(event.host, [&](HostActor& host) { host.maintain(turn(), event.on, event.until); });
+  tell(event.host, [&](HostActor& host) {
+    const bool begins = event.on && !host.in_maintenance();
+    host.maintain(turn(), event.on, event.until);
+    if (begins && host.has_alarm() && !pool_.settings.dry_run) host.wake_to_end_alarm(turn());
+  });
 }
 
 void Hosts::take(const input::HostWanted& event) {

@@ -4,6 +4,7 @@
 #include "actors/policy/growth.h"
 #include "actors/views/status.h"
 #include "tests/actors/pools.h"
+#include "tests/actors/requests.h"
 
 using namespace actors;
 using enum ReasonCode;
@@ -415,4 +416,47 @@ TEST_CASE("poweroff: the status shows no load for a host that is off") {
   CHECK(hosts[0].contains("load_pct"));
   CHECK_FALSE(hosts[1].contains("load_pct"));
   CHECK_FALSE(hosts[1].contains("cpu_mcores"));
+}
+
+TEST_CASE("poweroff: a maintenance first wakes a host whose clock would switch it on later") {
+  Settings settings = of_servers(1);
+  settings.power.max_sleep = 1h;
+  World world = with_servers(settings);
+  add_pair(world);
+  SUBCASE("it is off") {
+    reach(world, HostState::asleep);
+  }
+  SUBCASE("it shuts down") {
+    reach(world, HostState::suspending);
+  }
+  requests::Client client{world, api::Maintenance{{}, {HostId{"s1"}}}};
+  REQUIRE(world.count("s1", alarm_must_end) == 1);
+  REQUIRE(client.ends_within(20min));
+  CHECK(world.state("s1") == HostState::awake);
+  CHECK(client.last.messages.front() == "no VM runs on s1 any more");
+  world.fail("s1", FaultKind::switched_off);
+  world.run(2min);
+  CHECK_FALSE(world.run_until([&] { return world.up("s1"); }, 90min));
+}
+
+TEST_CASE("poweroff: a maintenance leaves a host off if its clock is not set") {
+  Settings settings = of_servers(1);
+  settings.power.max_sleep = 0s;
+  World world = at_night(settings);
+  requests::Client client{world, api::Maintenance{{}, {HostId{"s1"}}}};
+  CHECK(client.ends_within(5s));
+  world.run(10min);
+  CHECK(world.wakes("s1") == 0);
+}
+
+TEST_CASE("poweroff: a maintenance tries that wake only once, and warns if it has failed") {
+  World world = at_night();
+  world.fail("s1", FaultKind::wake_never);
+  requests::Client client{world, api::Maintenance{{}, {HostId{"s1"}}}};
+  REQUIRE(client.ends_within(30min));
+  CHECK(client.last.messages.front().find("unplug it") != std::string::npos);
+  const auto wakes = world.effects<effect::WakeHost>("s1");
+  REQUIRE(std::ranges::count(wakes, 1, &effect::WakeHost::method) > 0);
+  world.run(1h);
+  CHECK(world.wakes("s1") == wakes.size());
 }

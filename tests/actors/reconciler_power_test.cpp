@@ -254,7 +254,9 @@ TEST_CASE("never_sleep: by name or label, whatever may_sleep says") {
 }
 
 TEST_CASE("maintenance: a host that is off or asleep is not woken, whoever needs one") {
-  World world{pool_of(1, 2)};
+  Settings settings = pool_of(1, 2);
+  settings.power.max_sleep = 0s;  // a host with an alarm is woken once: see poweroff_test.cpp
+  World world{settings};
   add_pair(world);
   REQUIRE(world.run_until([&] { return all_asleep(world, 2); }, 60s));
   const auto before = world.wakes("s1");
