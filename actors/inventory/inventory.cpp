@@ -201,6 +201,19 @@ void Inventory::find_old_definitions(const HostId& host) {
       edit(id, host, [&](VmEntry& entry) { outdate(entry.copies[host]); });
 }
 
+void Inventory::note_recovery(const HostId& dead, const VmId& vm) {
+  recovered_[dead].insert(vm);
+  changed_.insert(dead);
+}
+
+void Inventory::outdate_recovered(const HostId& host) {
+  const auto recovered = recovered_.extract(host);
+  if (!recovered) return;
+  for (const VmId& vm : recovered.mapped())
+    edit(vm, host, [&](VmEntry& entry) { outdate(entry.copies[host]); });
+  changed_.insert(host);
+}
+
 void Inventory::set_operation(const VmId& vm, std::optional<Operation> operation) {
   edit(vm, {}, [&](VmEntry& entry) {
     entry.operation = std::move(operation);
@@ -247,6 +260,7 @@ void Inventory::load(const HostId& host, const SavedCopies& saved) {
        [](Copy& copy, const auto& name) { copy = {.state = DomainState::shut_off, .name = name}; });
   each(saved.ends, [](Copy& copy, auto number) { copy.last_end = number; });
   each(saved.memory, [](Copy& copy, auto memory) { copy.saved = memory; });
+  if (saved.recovered) recovered_[host] = *saved.recovered;
   changed_.erase(host);
   find_old_definitions(host);
 }
@@ -260,10 +274,12 @@ SavedCopies Inventory::saved(const HostId& host) {
     if (copy.last_end != kNoEnd) in(out.ends)[vm] = copy.last_end;
     if (copy.saved) in(out.memory)[vm] = *copy.saved;
   }
+  if (recovered_.contains(host)) out.recovered = recovered_.at(host);
   return out;
 }
 
 void Inventory::rename(const HostId& from, const HostId& to) {
+  if (auto recovered = recovered_.extract(from)) recovered_[to] = std::move(recovered.mapped());
   for (const VmId& vm : std::set{on(from).all}) {
     if (at(vm).unverified.contains(from)) expect(vm, to);
     edit(vm, from, [&](VmEntry& entry) {
@@ -278,6 +294,7 @@ void Inventory::forget(const HostId& host) {
   for (const VmId& vm : std::set{on(host).all})
     edit(vm, host, [&](VmEntry& entry) { entry.copies.erase(host); });
   by_host_.erase(host);
+  recovered_.erase(host);
   changed_.erase(host);
 }
 

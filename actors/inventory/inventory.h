@@ -10,8 +10,10 @@ struct SavedCopies {
   std::optional<std::map<VmId, std::string>> names;
   std::optional<std::map<VmId, std::int64_t>> ends;
   std::optional<std::map<VmId, SavedMemory>> memory;
+  std::optional<std::set<VmId>> recovered;  ///< see Inventory::note_recovery()
   static void fields(auto& archive, auto& self) {
     archive("shut_off", self.names)("ends", self.ends)("saved", self.memory);
+    archive("recovered", self.recovered);
   }
 };
 
@@ -50,6 +52,12 @@ class Inventory {
   /// Marks the host's definitions of VMs that run on other hosts as old.
   void find_old_definitions(const HostId& host);
 
+  /// Remembers that a repair has given the VM to another host while this one counts as dead. The
+  /// inventory has no copies of a dead host, and forgets a VM that its owner deletes.
+  void note_recovery(const HostId& dead, const VmId& vm);
+  /// The host has listed all its domains. Marks its definitions of recovered VMs as old.
+  void outdate_recovered(const HostId& host);
+
   /// A followed operation makes its source the VM's home.
   void set_operation(const VmId& vm, std::optional<Operation> operation);
   /// Marks all definitions as old, except that of the VM's home.
@@ -68,13 +76,16 @@ class Inventory {
   void forget(const HostId& host);
 
   void rebuild_index();
-  static void fields(auto& archive, auto& self) { archive("inventory", self.entries_); }
+  static void fields(auto& archive, auto& self) {
+    archive("inventory", self.entries_)("recovered", self.recovered_);
+  }
 
  private:
   void edit(const VmId& vm, const HostId& host, const std::function<void(VmEntry&)>& change);
   void index(const VmId& vm, const VmEntry& entry, const HostId& host);
 
   std::map<VmId, VmEntry> entries_;
+  std::map<HostId, std::set<VmId>> recovered_;  ///< see note_recovery()
   std::map<HostId, HostCopies> by_host_;
   std::set<VmId> unfollowed_;
   std::set<HostId> changed_;

@@ -39,8 +39,28 @@ void VmCommands::take(const input::InfoRead& event) {
     if (!all.done.contains(vm)) all.pending.try_emplace(vm);
 }
 
+// Cancels the autostart of an old definition if the VM has no other one, because its owner has then
+// deleted it. In a maintenance, cancels that of each old definition: nemuri starts nothing there,
+// but the agent would soon start a VM with `manage=no` by itself.
+void VmCommands::cancel_outdated_autostarts(Host& host) {
+  for (auto next = host.autostart.pending.begin(); next != host.autostart.pending.end();) {
+    if (host.searches.debt(context_.now) > kMaxAtOnce) return;
+    const VmId id = next++->first;
+    const VmEntry& vm = pool_.inventory.at(id);
+    const Copy& copy = vm.on(host.name());
+    if (!copy.is_shut_off() || !copy.is_old() || vm.operation || pool_.is_in_repair(id)) continue;
+    const bool is_deleted = vm.copies.size() == 1 && !vm.runs();
+    if (!is_deleted && !host.actor.in_maintenance()) continue;
+    host.searches.spend(context_.now, kEachStart);
+    say(host, id, {ReasonCode::autostart_outdated});
+    cancel_autostart(host, id);
+  }
+}
+
 void VmCommands::autostart(Host& host) {
-  if (!host.starts.empty() || !host.actor.answers() || host.actor.in_maintenance()) return;
+  if (!host.starts.empty() || !host.actor.answers()) return;
+  cancel_outdated_autostarts(host);
+  if (host.actor.in_maintenance()) return;
   for (auto next = host.autostart.pending.begin(); next != host.autostart.pending.end();) {
     if (host.searches.debt(context_.now) > kMaxAtOnce) return;
     auto& [id, attempts] = *next++;

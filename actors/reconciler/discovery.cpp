@@ -22,6 +22,7 @@ void Discovery::take(const input::Connected& event) {
   for (const VmId& vm : missing)
     observe(host, {.vm = vm});
   pool_.inventory.find_old_definitions(event.host);
+  pool_.inventory.outdate_recovered(event.host);
   inspector_.ask(host, event.domains);
 }
 

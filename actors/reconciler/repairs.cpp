@@ -126,6 +126,8 @@ void Repairs::choose_definition(const VmId& vm, const HostId& host) {
   if (pool_.inventory.at(vm).runs() || !pool_.find(host)) return;
   if (pool_.inventory.at(vm).is_inherited()) parts_.migrations.save(vm, std::nullopt);
   pool_.inventory.end(vm, host);
+  for (const auto& [id, other] : pool_.hosts)
+    if (other.actor.record().is_dead()) pool_.inventory.note_recovery(id, vm);
 }
 
 // `vms` may have entered or left the repair.

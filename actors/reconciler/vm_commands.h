@@ -31,6 +31,7 @@ class VmCommands {
   bool awaits_hosts(Host& host, const VmId& vm, Autostart::Attempts& attempts);
   void end_autostart(Host& host, const VmId& vm);
   void cancel_autostart(Host& host, const VmId& vm);
+  void cancel_outdated_autostarts(Host& host);
   void autostart_failed(Host& host, const VmId& vm, std::string why);
   void ask_hosts(const VmId& vm);
   void tell(Host& host, const VmId& vm, const StartEvent& event);

@@ -89,6 +89,31 @@ TEST_CASE_FIXTURE(BrokenPool,
   tests::replay_everything(run.models().store());
 }
 
+TEST_CASE_FIXTURE(BrokenPool, "repair: a VM that was recovered and deleted does not autostart") {
+  world().mark_for_autostart(0);
+  kill_h1();
+  run.recover(kDeadHost);
+  wait_for(ReasonCode::repair_done);
+  REQUIRE(places() == "a2b3");
+  world().wish(0, Wish::off);
+  world().undefine(1, 0);
+  world().end(1, 0, actors::ports::ShutoffReason::destroyed);
+  wait(10s);
+  REQUIRE_FALSE(run.reconciler().pool().inventory.all().contains(vm_id(0)));
+  SUBCASE("under the same controller") {}
+  SUBCASE("under the next controller") {
+    fault(FaultKind::controller_killed, "", 10s);
+  }
+  SUBCASE("after the end of the maintenance") {
+    run.controller().command(actors::input::MaintenanceAsked{{"h1"}, false});
+  }
+  run.models().mend(FaultKind::switched_off, {"h1"});
+  wait_for(ReasonCode::autostart_outdated);
+  run.controller().command(actors::input::MaintenanceAsked{{"h1"}, false});
+  wait(10min);
+  CHECK(places().find('a') == std::string::npos);
+}
+
 TEST_CASE("repair: the controller or Redis fails at any step: each VM starts once") {
   for (const FaultKind kind :
        {FaultKind::controller_killed, FaultKind::lease_lost, FaultKind::redis_emptied})
