@@ -67,10 +67,10 @@ forbid . '#include <(CLI|spdlog)/' 'slow to compile: use tools/cli/command_line 
   '^./(tools/(agent|cli)/command_line/|drivers/os/log.cpp|tests/|build)'
 forbid tools/agent '#include "drivers/' 'an agent loads no more than it needs' \
   '"drivers/(redis/|xml/|pki/|os/|member\.h|libvirt_objects\.h)'
-for driver in redis libvirt gateway local power energy web os config xml pki net http openstack; do
+for driver in redis libvirt gateway local power energy web os config xml yaml pki net http openstack; do
   forbid drivers/$driver '#include "drivers/' \
-    'drivers do not know one another (xml and pki are pure, os runs commands, net and http connect)' \
-    "\"drivers/($driver/|settings\.h|libvirt_objects\.h|member\.h|xml/|pki/|os/|net/|http/)"
+    'drivers do not know one another (xml, yaml and pki are pure, os runs commands, net and http connect)' \
+    "\"drivers/($driver/|settings\.h|libvirt_objects\.h|member\.h|xml/|yaml/|pki/|os/|net/|http/)"
 done
 # Comments cite pages of docs/ and their sections: "libvirt.md §2".
 cited=$(mktemp)

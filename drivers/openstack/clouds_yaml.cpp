@@ -1,11 +1,11 @@
 #include "drivers/openstack/clouds_yaml.h"
 
 #include <fmt/format.h>
-#include <yaml-cpp/yaml.h>
 
 #include <filesystem>
 
 #include "drivers/openstack/failure.h"
+#include "drivers/yaml/document.h"
 #include "reactor/fd.h"
 
 namespace drivers::openstack {
@@ -14,28 +14,52 @@ namespace {
 
 using Values = std::map<std::string, std::string>;
 
-void add_scalars(const YAML::Node& map, Values& into) {
-  if (!map || !map.IsMap()) return;
-  for (const auto& pair : map)
-    if (pair.second.IsScalar()) into[pair.first.Scalar()] = pair.second.Scalar();
+constexpr std::array kKeys{"auth_url",
+                           "application_credential_id",
+                           "application_credential_secret",
+                           "region_name",
+                           "interface",
+                           "cacert",
+                           "verify"};
+
+[[noreturn]] void refuse_line(const std::string& path, const YAML::Mark& mark,
+                              const std::string& why) {
+  throw Failure{Errc::refused, fmt::format("{}:{}: {}", path, mark.line + 1, why)};
 }
 
-// The message of yaml-cpp may quote the file, so the error gives only the line.
-void add_entry(const std::string& path, const std::string& name, Values& into) {
+// Returns a null node if there is no such key. Of a key that is there twice, yaml-cpp would take
+// the first, and OpenStack's clients the last.
+YAML::Node value_in(const std::string& path, const YAML::Node& map, const std::string& key) {
+  std::optional<YAML::Node> out;
+  if (!map.IsMap()) return {};
+  for (const auto& pair : map) {
+    if (pair.first.Scalar() != key) continue;
+    if (out) refuse_line(path, pair.first.Mark(), "`" + key + "` is given twice; keep one");
+    out.emplace(pair.second);
+  }
+  return out.value_or(YAML::Node{});
+}
+
+bool is_false(const std::string& text) {
+  return !YAML::Node{text}.as<bool>(true);
+}
+
+// Returns false if the file has no such cloud. The message of yaml-cpp may quote a secret, so the
+// error gives only the line.
+bool add_entry(const std::string& path, const std::string& name, Values& into) {
   const auto text = reactor::read_file(path, 1 << 20);
   if (!text.ok())
     throw Failure{Errc::refused,
                   path + ": " + text.error().detail +
                       "; check openstack.clouds_file, and that the user nemuri may read it"};
-  try {
-    const YAML::Node root = YAML::Load(text.value());
-    if (!root["clouds"] || !root["clouds"][name]) return;
-    add_scalars(root["clouds"][name], into);
-    add_scalars(root["clouds"][name]["auth"], into);
-  } catch (const YAML::Exception& fault) {
-    throw Failure{Errc::refused,
-                  path + ":" + std::to_string(fault.mark.line + 1) + ": is no valid clouds.yaml"};
-  }
+  const auto [root, problem] = yaml::parse(text.value());
+  if (problem) refuse_line(path, problem->mark, "is no valid clouds.yaml");
+  const YAML::Node cloud = value_in(path, value_in(path, root, "clouds"), name);
+  for (const YAML::Node& section : {cloud, value_in(path, cloud, "auth")})
+    for (const char* key : kKeys)
+      if (const YAML::Node value = value_in(path, section, key); value.IsScalar())
+        into[key] = value.Scalar();
+  return cloud.IsMap();
 }
 
 }  // namespace
@@ -43,8 +67,7 @@ void add_entry(const std::string& path, const std::string& name, Values& into) {
 Credential read_credential(const OpenStackSettings& settings) {
   const std::string &path = settings.clouds_file, &name = settings.cloud;
   Values values;
-  add_entry(path, name, values);
-  if (values.empty())
+  if (!add_entry(path, name, values))
     throw Failure{Errc::refused, path + " has no cloud `" + name + "`; correct openstack.cloud"};
   std::error_code missing;
   const auto secure = std::filesystem::path{path}.replace_filename("secure.yaml");
@@ -62,7 +85,7 @@ Credential read_credential(const OpenStackSettings& settings) {
           .interface = interface.empty() ? "public" : interface.substr(0, interface.find("URL")),
           .trust = {.ca_file = values["cacert"],
                     .pin = {},
-                    .any = values["verify"] == "false" || values["verify"] == "False",
+                    .any = is_false(values["verify"]),
                     .advice = "name its CA as `cacert` in " + path}};
 }
 

@@ -238,6 +238,24 @@ TEST_CASE_FIXTURE(Reading, "clouds.yaml: secure.yaml completes it, and each faul
   CHECK(has(error_of([&] { return read("h1"); }).detail, "catalog has no Nova"));
 }
 
+TEST_CASE_FIXTURE(Reading, "clouds.yaml: each line is read as OpenStack's clients do, or refused") {
+  const auto credential = [&](const std::string& text) {
+    std::ofstream{folder.file("clouds.yaml")} << text;
+    return read_credential({"lab", folder.file("clouds.yaml")});
+  };
+  const std::string base =
+      "clouds:\n  base: &base\n"
+      "    auth: {auth_url: u, application_credential_id: i, application_credential_secret: s}\n";
+  const std::string lab = base + "  lab: {<<: *base, verify: no}\n";
+  CHECK(credential(lab).secret == "s");
+  CHECK(credential(lab).trust.any);
+  const auto fault = [&](const std::string& text) {
+    return error_of([&] { return credential(text); }).detail;
+  };
+  CHECK(fault(lab + base).ends_with(":5: `clouds` is given twice; keep one"));
+  CHECK(fault(lab + "---\nclouds: {}\n").ends_with(":5: is no valid clouds.yaml"));
+}
+
 TEST_CASE_FIXTURE(Reading,
                   "doctor: the rights, the names of hosts, forgotten cordons and postcopy") {
   const Findings found = examine(api, settings, {{{"h2"}, true}, {{"h3"}, false}, {{"h9"}, {}}});
