@@ -7,13 +7,12 @@
 #include <sstream>
 #include <system_error>
 
-#include "actors/base/text.h"
 #include "actors/ports/memory.h"
 #include "drivers/config/contradictions.h"
-#include "drivers/config/edit.h"
 #include "drivers/config/hosts.h"
 #include "drivers/config/rules.h"
 #include "drivers/config/table.h"
+#include "drivers/yaml/document.h"
 #include "reactor/fd.h"
 
 namespace drivers::config {
@@ -24,19 +23,6 @@ constexpr std::size_t kMaxBytes = 4 << 20;  // 5 000 hosts with a BMC and a mete
 
 Faults whole_file(std::string message) {
   return {Fault{1, 1, "", std::move(message)}};
-}
-
-// Finds control characters and invalid UTF-8, which can make yaml-cpp loop forever.
-std::optional<Fault> strange_character(std::string_view text) {
-  std::istringstream lines{std::string{text}};
-  int number = 0;
-  for (std::string line; std::getline(lines, line);) {
-    ++number;
-    std::ranges::replace_if(line, [](char c) { return c == '\t' || c == '\r'; }, ' ');
-    if (actors::clean(line, line.size()) != line)
-      return Fault{number, 1, "", "contains a character that is not text in UTF-8; remove it"};
-  }
-  return std::nullopt;
 }
 
 /// Adds what the state folder has to the settings, and returns the members.
@@ -54,46 +40,15 @@ void read_root(Reader& reader, const YAML::Node& root, const StateReader& state,
   check_together(reader, into);
 }
 
-// Finds the line that begins a second document. YAML::LoadAll is not used, because it
-// never returns if a document begins with a comma.
-std::optional<YAML::Mark> second_document(std::string_view text) {
-  bool begun = false, ended = false;
-  YAML::Mark at;
-  std::istringstream lines{std::string{text}};
-  for (std::string line; std::getline(lines, line); ++at.line) {
-    if (begun && line.starts_with("---")) return at;
-    const std::size_t first = line.find_first_not_of(" \t\r");
-    const bool has_text = first != line.npos && line[first] != '#' && line[first] != '%';
-    if (ended && has_text) return at;
-    ended = ended || line.starts_with("...");
-    begun = begun || has_text;
-  }
-  return std::nullopt;
-}
-
-// Turns the exceptions of yaml-cpp into faults, so that callers need not catch them.
-std::variant<YAML::Node, Faults> parsed(std::string_view text) {
-  try {
-    return YAML::Load(std::string{text});
-  } catch (const YAML::Exception& fault) {
-    Reader reader;
-    reader.fault(fault.mark, "", "is not valid YAML: " + fault.msg);
-    return std::move(reader).take_faults();
-  }
-}
-
 std::variant<Loaded, Faults> read_text(std::string_view text, const StateReader& state) {
   if (text.size() > kMaxBytes) return whole_file("is larger than 4 MiB; is it a conf.yaml?");
-  if (const auto fault = strange_character(text)) return Faults{*fault};
-  const auto document = parsed(text);
-  if (const auto* faults = std::get_if<Faults>(&document)) return *faults;
-  const auto& root = std::get<YAML::Node>(document);
-  if (!root.IsDefined() || root.IsNull())
-    return whole_file("is empty; delete it, and type: nemuri init");
+  const auto [root, problem] = yaml::parse(text);
   Reader reader;
   Loaded loaded;
-  if (const auto second = second_document(text))
-    reader.fault(*second, "", "has a second document (after --- or ...); keep one");
+  if (problem)
+    reader.fault(problem->mark, "", problem->message);
+  else if (root.IsNull())
+    return whole_file("is empty; delete it, and type: nemuri init");
   else if (root.IsMap())
     read_root(reader, root, state, loaded);
   else
@@ -101,6 +56,19 @@ std::variant<Loaded, Faults> read_text(std::string_view text, const StateReader&
   if (reader.any_fault()) return std::move(reader).take_faults();
   loaded.text = text;
   return loaded;
+}
+
+// Returns the lines of one key of the top level, from a text that may be no valid YAML.
+std::string lines_of_key(const std::string& text, const std::string& key) {
+  std::istringstream lines{text};
+  std::string out;
+  bool inside = false;
+  for (std::string line; std::getline(lines, line);) {
+    const bool goes_on = line.empty() || line.starts_with(' ') || line.starts_with('#');
+    inside = line.starts_with(key + ":") || (inside && goes_on);
+    if (inside) out += line + "\n";
+  }
+  return out;
 }
 
 }  // namespace
@@ -118,11 +86,18 @@ std::variant<Loaded, Faults> load(const std::string& path, const std::string& le
   if (!std::filesystem::is_regular_file(status)) return whole_file("is not a regular file");
   const auto text = reactor::read_file(path, kMaxBytes);
   if (!text.ok()) return whole_file(text.error().detail);
+  return load_text(text.value(), left_out);
+}
+
+std::variant<Loaded, Faults> load_text(std::string_view text, const std::string& left_out) {
   std::optional<Fault> denied;
-  auto read = read_text(text.value(), [&](Loaded& into) {
+  auto read = read_text(text, [&](Loaded& into) {
+    std::error_code gone;
     const std::string pki = into.drivers.state_dir + kPki;
     if (std::filesystem::exists(pki + "/cacert.pem", gone)) into.drivers.libvirt.pki_path = pki;
-    const auto found = read_members(into.drivers.state_dir);
+    const auto found = read_members(into.drivers.state_dir, [&](const std::string& why) {
+      into.warnings.push_back({0, 0, "hosts", why});
+    });
     if (!found.ok()) denied = Fault{0, 0, "", found.error().detail};
     Members members = found.ok() ? found.value() : Members{};
     members.erase(left_out);
@@ -143,16 +118,15 @@ std::optional<Loaded> load_leniently(const std::string& path) {
   if (!text.ok()) return std::nullopt;
   Loaded out;
   const auto take = [&](const std::string& part) {
-    const auto document = strange_character(part) ? Faults{} : parsed(part);
-    const auto* root = std::get_if<YAML::Node>(&document);
+    const auto [root, problem] = yaml::parse(part);
     Reader ignored;
-    if (root && root->IsMap())
-      ignored.map(*root, {settings_table(out), "", "", {"hosts", "rules", "meters"}});
-    return root != nullptr;
+    if (root.IsMap())
+      ignored.map(root, {settings_table(out), "", "", {"hosts", "rules", "meters"}});
+    return !problem;
   };
   if (!take(text.value()))
     for (const char* key : {"pool", "state_dir", "socket", "alert"})
-      take(only_key(text.value(), key));
+      take(lines_of_key(text.value(), key));
   return out;
 }
 

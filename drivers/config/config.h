@@ -1,7 +1,8 @@
 // Reads conf.yaml. The result is either all settings or all faults.
 //
 // A file with a fault is refused completely, because half of the settings may be worse than
-// none. table.h lists the settings.
+// none. A warning is a mistake that cannot harm a VM or a host, so the pool runs in spite of it.
+// table.h lists the settings.
 #pragma once
 
 #include <string>
@@ -25,6 +26,7 @@ struct Loaded {
   actors::Settings settings;
   DriverSettings drivers;
   std::string text{};  ///< of the file
+  Faults warnings{};
 };
 
 std::vector<actors::HostId> host_names(const Loaded& config);
@@ -38,6 +40,9 @@ std::variant<Loaded, Faults> read(std::string_view text);
 /// Reads a file of at most 4 MiB. An unreadable file is a fault, too. Adds the hosts that have
 /// joined the pool (members.h), except for `left_out`.
 std::variant<Loaded, Faults> load(const std::string& path, const std::string& left_out = {});
+
+/// Like load(), for a text that was read already.
+std::variant<Loaded, Faults> load_text(std::string_view text, const std::string& left_out = {});
 
 /// Reads what it can of a file that may have faults, but no hosts, rules or meters. That is enough
 /// to find a controller's socket, or to send an alert. None: the file cannot be read.

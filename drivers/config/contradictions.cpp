@@ -1,6 +1,9 @@
 #include "drivers/config/contradictions.h"
 
 #include <algorithm>
+#include <charconv>
+#include <cmath>
+#include <cstring>
 
 #include "drivers/config/table.h"
 #include "drivers/config/wake_methods.h"
@@ -171,6 +174,39 @@ bool roles_are_known(const Reader& reader, const std::vector<actors::HostConfig>
   });
 }
 
+// `section` is "energy.", or the same section of a host.
+void warn_of_watts(const Reader& reader, const std::string& section,
+                   const actors::ports::Watts& watts, Faults& into) {
+  const bool has_idle = reader.places().contains(section + "idle");
+  if (watts.idle <= watts.full || (!has_idle && !reader.places().contains(section + "full")))
+    return;
+  into.push_back(reader.warning(
+      section + (has_idle ? "idle" : "full"),
+      "the idle power of " + show_quantity(watts.idle, Measure::milliwatts) +
+          " is above the full power of " + show_quantity(watts.full, Measure::milliwatts) +
+          ", so the estimates of energy are wrong; write both `idle` and `full`"));
+}
+
+// "1 200 IDR" would be 1 of the currency "200 IDR". No price is better than a wrong one.
+void drop_unclear_price(const Reader& reader, Loaded& loaded) {
+  std::string& price = loaded.drivers.energy.price;
+  double amount = 0;
+  const char* currency = std::from_chars(price.data(), price.data() + price.size(), amount).ptr;
+  const bool amount_goes_on = std::strspn(currency, " 0123456789") > std::strspn(currency, " ");
+  if (std::isfinite(amount) && !amount_goes_on) return;
+  loaded.warnings.push_back(reader.warning(
+      "energy.price", "'" + price + "' is not a price, so nemuri shows no costs; write the " +
+                          "number without spaces, such as '1200 IDR'"));
+  price.clear();
+}
+
+void check_energy(const Reader& reader, Loaded& loaded) {
+  warn_of_watts(reader, "energy.", loaded.drivers.energy.watts, loaded.warnings);
+  for (const actors::HostConfig& host : loaded.settings.hosts)
+    warn_of_watts(reader, "hosts." + host.name.text + ".energy.", host.watts, loaded.warnings);
+  drop_unclear_price(reader, loaded);
+}
+
 }  // namespace
 
 void check_together(Reader& reader, Loaded& loaded) {
@@ -181,6 +217,7 @@ void check_together(Reader& reader, Loaded& loaded) {
     for (const Rule& rule : rules)
       apply(reader, rule, table);
   check_methods(reader, loaded);
+  check_energy(reader, loaded);
   if (!reader.faulty("hosts"))
     reader.check_hosts("power.never_sleep", loaded.settings.power.never_sleep,
                        loaded.settings.hosts);

@@ -141,9 +141,8 @@ void read_host(Reader& reader, const YAML::Node& node, std::size_t place, const 
 
 void read_hosts(Reader& reader, const YAML::Node& node, const Members& members, Loaded& into) {
   const bool listed = reader.places().contains(kHosts);
-  if (listed && !node.IsSequence()) {
-    const YAML::Mark mark = node.IsNull() ? reader.places().at(kHosts) : node.Mark();
-    reader.fault(mark, kHosts, "is not a list; expected `- name: ...` for each host");
+  if (listed && !node.IsSequence() && !node.IsNull()) {
+    reader.fault(node.Mark(), kHosts, "is not a list; expected `- name: ...` for each host");
     return;
   }
   std::size_t place = 0;

@@ -2,6 +2,7 @@
 // folder, so that nobody has to copy addresses into conf.yaml.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <string>
 
@@ -20,8 +21,10 @@ inline constexpr const char* kRevoked = "/pki/revoked.json";
 using Members = std::map<std::string, Member>;
 
 std::string member_file(const std::string& state_dir, const std::string& name);
-/// Leaves out files that have a fault. Errors: refused (this user may not read them).
-reactor::Result<Members> read_members(const std::string& state_dir);
+/// Leaves out each file that has a fault, and tells `left_out` why. Errors: refused (this user may
+/// not read the files).
+reactor::Result<Members> read_members(const std::string& state_dir,
+                                      const std::function<void(const std::string&)>& left_out = {});
 /// The public keys of the hosts that were removed or replaced, as PEM.
 std::vector<std::string> revoked_keys(const std::string& state_dir);
 /// None: all values are well-formed. Otherwise what is wrong.

@@ -83,7 +83,7 @@ Table meter_table(MeterSettings& meter) {
 }
 
 void read_meters(Reader& reader, const YAML::Node& node, Loaded& into) {
-  if (node && !node.IsSequence())
+  if (node && !node.IsSequence() && !node.IsNull())
     return reader.fault(reader.place(kMeters), kMeters,
                         "is not a list; expected `- host: ...` for each meter");
   std::set<std::string> metered;

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <tuple>
 
+#include "actors/base/text.h"
 #include "drivers/config/spelling.h"
 #include "drivers/config/text_rules.h"
 #include "drivers/config/wake_methods.h"
@@ -12,6 +13,8 @@
 namespace drivers::config {
 
 namespace {
+
+constexpr std::size_t kMaxAdvice = 1'000;  // faults; the search for a similar key is slow
 
 std::string line_of(const YAML::Mark& mark) {
   return "line " + std::to_string(mark.line + 1);
@@ -65,6 +68,11 @@ void Reader::fault(const YAML::Mark& mark, std::string key, std::string message)
   faults_.push_back({mark.line + 1, mark.column + 1, std::move(key), std::move(message)});
 }
 
+Fault Reader::warning(const std::string& key, std::string message) const {
+  const YAML::Mark mark = place(key, YAML::Mark::null_mark());
+  return {mark.line + 1, mark.column + 1, key, std::move(message)};
+}
+
 Faults Reader::take_faults() && {
   std::ranges::stable_sort(faults_, {}, [](const Fault& f) { return std::tie(f.line, f.column); });
   return std::move(faults_);
@@ -103,23 +111,24 @@ void Reader::entry(const Section& section, const YAML::Node& key, const YAML::No
   else if (setting != section.table.end())
     this->value(*setting, label, value);
   else if (std::ranges::any_of(section.table, is_below))
-    subsection(section, path, key.Mark(), value);
+    subsection(section, path, value);
   else
     unknown(section, key.Scalar(), key.Mark());
 }
 
 void Reader::unknown(const Section& section, const std::string& key, const YAML::Mark& mark) {
-  fault(mark, section.label + section.path + key, advice(section, key));
+  fault(mark, section.label + section.path + key,
+        faults_.size() < kMaxAdvice ? advice(section, key) : "unknown key");
 }
 
-void Reader::subsection(const Section& section, const std::string& path, const YAML::Mark& mark,
-                        const YAML::Node& value) {
+// A section is null if all its lines are comments.
+void Reader::subsection(const Section& section, const std::string& path, const YAML::Node& value) {
   const Section below{section.table, section.label, path + ".", {}};
   if (value.IsMap())
     map(value, below);
-  else
+  else if (!value.IsNull())
     fault(
-        value.IsNull() ? mark : value.Mark(), section.label + path,
+        value.Mark(), section.label + path,
         "is a section; expected below it: " + fmt::format("{}", fmt::join(siblings(below), ", ")));
 }
 
@@ -163,6 +172,10 @@ void Reader::read(const Names& slot, const std::string& key, const YAML::Node& n
   std::set<std::string_view> seen;
   for (std::size_t i = 0; i < names.size(); ++i) {
     if (names[i].empty()) fault(node[i].Mark(), key, "has an empty name in it");
+    // nemuri cleans the names of VMs, so no VM could ever match such a name.
+    if (const std::string shown = actors::clean(names[i], SIZE_MAX); shown != names[i])
+      fault(node[i].Mark(), key,
+            "'" + shown + "' has a character that no name can have; is the file in UTF-8?");
     if (const auto why = slot.fault ? slot.fault(names[i]) : std::nullopt)
       fault(node[i].Mark(), key, *why);
     if (!seen.insert(names[i]).second)

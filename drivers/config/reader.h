@@ -29,6 +29,8 @@ class Reader {
 
   void map(const YAML::Node& node, const Section& section);
   void fault(const YAML::Mark& mark, std::string key, std::string message);
+  /// Returns a message with the place of this key, for Loaded::warnings.
+  Fault warning(const std::string& key, std::string message) const;
   /// Reads an argument list. Returns false if the list has a fault.
   bool command(const std::string& key, const YAML::Node& node, std::vector<std::string>& into);
 
@@ -46,8 +48,7 @@ class Reader {
  private:
   void entry(const Section& section, const YAML::Node& key, const YAML::Node& value);
   void unknown(const Section& section, const std::string& key, const YAML::Mark& mark);
-  void subsection(const Section& section, const std::string& path, const YAML::Mark& mark,
-                  const YAML::Node& value);
+  void subsection(const Section& section, const std::string& path, const YAML::Node& value);
   void value(const Setting& setting, const std::string& key, const YAML::Node& node);
   void list(const Setting& setting, const std::string& key, const YAML::Node& node);
   bool texts(const std::string& key, const YAML::Node& node, std::vector<std::string>& into);

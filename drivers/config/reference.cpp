@@ -17,8 +17,23 @@ Write only the settings that you change. A dot means nesting: `hold.default` is
 `default:` below `hold:`. Values are whole numbers with a unit, such as 500ms, 10s, 5m, 1h, 1d, 90%,
 64MiB, 100MiB/s or 90W. The brackets give the default and the allowed values.
 
-`nemuri run --check` lists all faults. After a change, type `systemctl reload nemuri`, or restart
-nemuri if the setting needs that.
+The file is one YAML or JSON document in UTF-8, of at most 4 MiB. For true and false you may also
+write yes and no, or on and off. Anchors, aliases and merge keys (`<<`) work, and may repeat up to
+4 MiB. Tags such as `!include` do not work.
+
+After a change, type `nemuri run --check` and `systemctl reload nemuri`, or restart nemuri if the
+setting needs that. `nemuri run --check` exits with 2 if it finds any of these:
+
+| what is wrong | what the controller does |
+|---|---|
+| a line that nemuri cannot read, an unknown or repeated key, or settings that contradict each other | It uses nothing of the file, and goes on with the last settings that had no faults. If there are none, it does not start. |
+| a password file of a host's wake method that it cannot use | It runs, and keeps that host awake. |
+| another password file or a program that it cannot use | It runs, and reports the error when it needs them. |
+| an idle power above the full power, an unclear price, or a damaged file of a host that has joined | It runs, and logs a warning. |
+
+Commands such as `nemuri pool dry-run on` change only their own values in the file. Then they restart
+the controller, and check that it uses the new file. If systemd does not run the controller, restart
+it yourself.
 
 {}
 ## hosts

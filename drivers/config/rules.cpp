@@ -1,7 +1,7 @@
 #include "drivers/config/rules.h"
 
 #include <algorithm>
-#include <iterator>
+#include <map>
 
 #include "drivers/config/table.h"
 
@@ -43,21 +43,33 @@ void check_room(Reader& reader, const std::string& label, const YAML::Mark& mark
                    "; raise at_most, or add hosts");
 }
 
-// Returns the names and patterns that are in both rules. Different patterns may match the same VM,
-// too. nemuri sees that only when it knows the VMs, and then reports it on the tail.
-std::vector<std::string> named_by_both(const actors::VmRule& a, const actors::VmRule& b) {
-  std::vector<std::string> out;
-  std::ranges::copy_if(a.vms, std::back_inserter(out), [&](const std::string& word) {
-    return std::ranges::count(b.vms, word) > 0;
-  });
+/// For each name or pattern, the numbers of the latest rules that have it.
+using RulesByName = std::map<std::string, std::vector<std::size_t>>;
+
+// Adds a rule to `index`. Returns the numbers of earlier rules that have some of its names and
+// patterns, each with those names.
+//
+// This misses different patterns that match the same VM. So that the time has a limit, it also
+// misses all but the latest rules for a name. nemuri reports such contradictions on the tail, when
+// it knows the VMs.
+std::map<std::size_t, std::vector<std::string>> add_to_index(RulesByName& index, std::size_t number,
+                                                             const actors::VmRule& rule) {
+  constexpr std::size_t kRulesOfOneName = 8;
+  std::map<std::size_t, std::vector<std::string>> out;
+  for (const std::string& name : rule.vms) {
+    std::vector<std::size_t>& numbers = index[name];
+    for (const std::size_t earlier : numbers)
+      if (earlier != number) out[earlier].push_back(name);
+    numbers.push_back(number);
+    if (numbers.size() > kRulesOfOneName) numbers.erase(numbers.begin());
+  }
   return out;
 }
 
 /// Reports a fault if two rules for the same VMs contradict each other.
 void check_pair(Reader& reader, const std::string& label, const actors::VmRule& rule,
                 const std::string& other, const actors::VmRule& earlier,
-                const std::vector<actors::HostConfig>& hosts) {
-  const std::vector<std::string> vms = named_by_both(rule, earlier);
+                const std::vector<std::string>& vms, const std::vector<actors::HostConfig>& hosts) {
   const auto fault = [&](const std::string& key, const std::string& why) {
     const auto place = reader.places().find(label + key);
     if (place != reader.places().end() && !reader.faulty(label + key))
@@ -67,7 +79,6 @@ void check_pair(Reader& reader, const std::string& label, const actors::VmRule& 
     return actors::is_named(rule.hosts, host.name.text, host.labels) &&
            actors::is_named(earlier.hosts, host.name.text, host.labels);
   };
-  if (vms.empty()) return;
   const bool several = vms.size() > 1 || is_pattern(vms.front());
   if (several && rule.together && earlier.at_most == 1)
     fault("together", "contradicts at_most in " + other + ", which keeps the same VMs apart:");
@@ -81,9 +92,10 @@ void check_pair(Reader& reader, const std::string& label, const actors::VmRule& 
 
 void read_rules(Reader& reader, const YAML::Node& node, const std::string& key,
                 actors::Settings& into) {
-  if (!node.IsSequence())
+  if (!node.IsSequence() && !node.IsNull())
     return reader.fault(reader.places().at(key), key,
                         "is not a list; expected `- vms: [...]` for each rule");
+  RulesByName index;
   for (const YAML::Node& entry : node) {
     const std::string label = key + "[" + std::to_string(into.rules.size() + 1) + "].";
     actors::VmRule& rule = into.rules.emplace_back();
@@ -96,8 +108,8 @@ void read_rules(Reader& reader, const YAML::Node& node, const std::string& key,
     check(reader, label, entry.Mark(), rule);
     reader.check_hosts(label + "hosts", rule.hosts, into.hosts);
     check_room(reader, label, entry.Mark(), rule, into.hosts);
-    for (std::size_t i = 0; i + 1 < into.rules.size(); ++i)
-      check_pair(reader, label, rule, key + "[" + std::to_string(i + 1) + "]", into.rules[i],
+    for (const auto& [i, vms] : add_to_index(index, into.rules.size() - 1, rule))
+      check_pair(reader, label, rule, key + "[" + std::to_string(i + 1) + "]", into.rules[i], vms,
                  into.hosts);
   }
 }

@@ -65,8 +65,9 @@ std::optional<std::string> put(const NumberOrAuto& to, const std::string& text) 
 }
 
 std::optional<std::string> put(const Flag& to, const std::string& text) {
-  if (text != "true" && text != "false") return "'" + text + "' is neither true nor false";
-  *to.value = text == "true";
+  // YAML also knows yes, no, on and off.
+  if (!YAML::convert<bool>::decode(YAML::Node{text}, *to.value))
+    return "'" + text + "' is neither true nor false";
   return {};
 }
 
