@@ -54,15 +54,6 @@ std::vector<std::string> ipmitool_command(const IpmiSettings& bmc, const std::st
   return out;
 }
 
-Result<std::string> ipmi_password_file(const std::string& source) {
-  constexpr std::size_t kMaxBytes = 20;
-  if (const auto password = read_secret(source);
-      password.ok() && password.value().size() > kMaxBytes)
-    return Error{Errc::refused,
-                 "the password in " + source + " is too long; IPMI 2.0 takes at most 20 bytes"};
-  return secret_file(source);
-}
-
 // BMCs use many other codes while the host is off.
 bool never_measures(std::uint8_t code) {
   constexpr std::uint8_t kUnknownCommand = 0xc1, kNoPrivilege = 0xd4, kDisabled = 0xd6;

@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include <cstdlib>
+#include <map>
 
 #include "reactor/fd.h"
 
@@ -48,22 +49,37 @@ Result<std::string> line_of(const std::string& path, std::string text) {
   return text;
 }
 
-std::set<std::string> secrets_of(const HostPower& host) {
-  std::set<std::string> out;
-  const auto add = [&](const auto& method) {
-    if constexpr (requires { method.password_file; }) out.insert(method.password_file);
-    if constexpr (requires { method.secure_on_file; }) out.insert(method.secure_on_file);
-  };
-  for (const WakeMethodSettings& method : host.wake)
+/// Sources of secrets. The value is true if IPMI uses the secret.
+using Secrets = std::map<std::string, bool>;
+
+void add_secrets(const HostPower& host, Secrets& into) {
+  for (const WakeMethodSettings& method : host.wake) {
+    const bool is_ipmi = std::holds_alternative<IpmiSettings>(method);
+    const auto add = [&](const auto& settings) {
+      if constexpr (requires { settings.password_file; }) into[settings.password_file] |= is_ipmi;
+      if constexpr (requires { settings.secure_on_file; })
+        into.try_emplace(settings.secure_on_file);
+    };
     std::visit(add, method);
-  out.erase("");
+  }
+  into.erase("");
+}
+
+Secrets secrets_in_files(const DriverSettings& settings) {
+  Secrets out{{settings.wake.bmc.password_file, true}};
+  for (const auto& [name, host] : settings.wake.hosts)
+    add_secrets(host, out);
+  for (const MeterSettings& meter : settings.energy.meters)
+    out.try_emplace(meter.password_file);
+  std::erase_if(out, [](const auto& secret) { return !secret.first.starts_with('/'); });
   return out;
 }
 
-std::set<std::string> faults_of(const std::set<std::string>& sources) {
+std::set<std::string> faults_of(const Secrets& secrets) {
   std::set<std::string> out;
-  for (const std::string& source : sources)
-    if (const auto text = read_secret(source); !text.ok()) out.insert(text.error().detail);
+  for (const auto& [source, is_ipmi] : secrets)
+    if (const auto file = is_ipmi ? ipmi_password_file(source) : secret_file(source); !file.ok())
+      out.insert(file.error().detail);
   return out;
 }
 
@@ -87,22 +103,30 @@ Result<std::string> secret_file(const std::string& source) {
   return place_of(source).value().path;
 }
 
+Result<std::string> ipmi_password_file(const std::string& source) {
+  constexpr std::size_t kMaxBytes = 20;
+  if (const auto password = read_secret(source);
+      password.ok() && password.value().size() > kMaxBytes)
+    return Error{Errc::refused,
+                 "the password in " + source + " is too long; IPMI 2.0 takes at most 20 bytes"};
+  return secret_file(source);
+}
+
 std::set<std::string> faults_of_secrets(const HostPower& host) {
-  return faults_of(secrets_of(host));
+  Secrets secrets;
+  add_secrets(host, secrets);
+  return faults_of(secrets);
 }
 
 std::set<std::string> secret_files(const DriverSettings& settings) {
-  std::set<std::string> sources;
-  for (const auto& [name, host] : settings.wake.hosts)
-    sources.merge(secrets_of(host));
-  for (const MeterSettings& meter : settings.energy.meters)
-    sources.insert(meter.password_file);
-  std::erase_if(sources, [](const std::string& source) { return !source.starts_with('/'); });
-  return sources;
+  std::set<std::string> out;
+  for (const auto& [source, is_ipmi] : secrets_in_files(settings))
+    out.insert(source);
+  return out;
 }
 
 std::set<std::string> faults_of_secret_files(const DriverSettings& settings) {
-  return faults_of(secret_files(settings));
+  return faults_of(secrets_in_files(settings));
 }
 
 }  // namespace drivers::power

@@ -22,12 +22,14 @@ reactor::Result<std::string> read_secret(const std::string& source);
 
 /// Returns the path of the file after the same checks, for a program that reads it.
 reactor::Result<std::string> secret_file(const std::string& source);
+/// The same, but also refuses a password that is too long for IPMI.
+reactor::Result<std::string> ipmi_password_file(const std::string& source);
 
 /// Returns an error text for each password file of this host that cannot be used.
 std::set<std::string> faults_of_secrets(const HostPower& host);
 
-/// The password files of all hosts and meters. Skips systemd's credentials, because they exist only
-/// inside the service.
+/// The password files of `bmc`, and of all hosts and meters. Skips systemd's credentials, because
+/// they exist only inside the service.
 std::set<std::string> secret_files(const DriverSettings& settings);
 /// Like faults_of_secrets(), for these files.
 std::set<std::string> faults_of_secret_files(const DriverSettings& settings);

@@ -5,7 +5,9 @@
 #include <unistd.h>
 
 #include <cstdio>
+#include <cstdlib>
 #include <filesystem>
+#include <sstream>
 
 #include "drivers/config/members.h"
 #include "drivers/openstack/clouds_yaml.h"
@@ -14,6 +16,7 @@
 #include "drivers/os/private_files.h"
 #include "drivers/os/service.h"
 #include "drivers/power/secret.h"
+#include "reactor/fd.h"
 #include "tools/base/find_pool.h"
 
 namespace tools {
@@ -23,11 +26,58 @@ using drivers::config::Loaded;
 namespace {
 
 constexpr const char* kLastGood = "/last-good.yaml";
+constexpr std::size_t kMaxCopyBytes = 5 << 20;  // more than a conf.yaml may have
 
 // With a typo in the key `state_dir`, we would find the copy of another pool.
 std::string origin_line(const std::string& path) {
   std::error_code ignored;
   return "# a copy of " + std::filesystem::weakly_canonical(path, ignored).string() + "\n";
+}
+
+/// The text that the controller of this file has accepted last. `owner` must own the copy.
+std::optional<std::string> last_good_text(const std::string& path, const std::string& state_dir,
+                                          std::optional<uid_t> owner) {
+  const std::string copy = state_dir + kLastGood, origin = origin_line(path);
+  struct stat file{};
+  if (lstat(copy.c_str(), &file) != 0 || !S_ISREG(file.st_mode)) return std::nullopt;
+  if (owner && file.st_uid != *owner) return std::nullopt;
+  const auto text = reactor::read_file(copy, kMaxCopyBytes);
+  if (!text.ok() || !text.value().starts_with(origin)) return std::nullopt;
+  return text.value().substr(origin.size());
+}
+
+bool is_program(const std::filesystem::path& file) {
+  std::error_code missing;
+  return std::filesystem::is_regular_file(file, missing) && access(file.c_str(), X_OK) == 0;
+}
+
+// Searches the program as execvp(3) does.
+bool can_run(const std::string& program) {
+  if (program.find('/') != std::string::npos) return is_program(program);
+  const char* path = std::getenv("PATH");
+  std::istringstream folders{path != nullptr ? path : "/bin:/usr/bin"};
+  for (std::string folder; std::getline(folders, folder, ':');)
+    if (is_program(std::filesystem::path{folder} / program)) return true;
+  return false;
+}
+
+std::set<std::string> missing_programs(const drivers::DriverSettings& settings) {
+  std::set<std::string> out;
+  const auto check = [&](const std::string& key, const std::vector<std::string>& argv) {
+    if (!argv.empty() && !can_run(argv[0]))
+      out.insert(key + ": the controller's user cannot run " + argv[0] +
+                 "; install it, make it executable, or write its full path");
+  };
+  check("alert.command", settings.alert.argv);
+  for (const drivers::MeterSettings& meter : settings.energy.meters)
+    check("meters", meter.command);
+  for (const auto& [name, host] : settings.wake.hosts) {
+    check("hosts." + name.text + ".power_command", host.power_command);
+    for (const drivers::WakeMethodSettings& method : host.wake)
+      if (const auto* exec = std::get_if<drivers::ExecSettings>(&method))
+        check("hosts." + name.text + ".wake", exec->argv);
+  }
+  return out;
 }
 
 }  // namespace
@@ -40,23 +90,22 @@ std::optional<Loaded> load_config(const std::string& path, const std::string& st
     return out;
   }
   auto read = drivers::config::load(path);
-  if (auto* loaded = std::get_if<Loaded>(&read)) return std::move(*loaded);
-  const auto& faults = std::get<drivers::config::Faults>(read);
-  std::fprintf(stderr, "%s\n", drivers::config::to_text(faults, path).c_str());
-  return std::nullopt;
+  auto* loaded = std::get_if<Loaded>(&read);
+  for (const auto& fault : loaded ? loaded->warnings : std::get<drivers::config::Faults>(read))
+    std::fprintf(stderr, "%s\n", drivers::config::to_text(fault, path).c_str());
+  if (loaded == nullptr) return std::nullopt;
+  return std::move(*loaded);
 }
 
 // The user of the service can write that copy, so root gives up its rights before it reads it.
 std::optional<Loaded> load_last_good(const std::string& path) {
   const auto part = drivers::config::load_leniently(path);
   if (!part || !drivers::os::become_service_user(part->drivers.state_dir).ok()) return std::nullopt;
-  const std::string copy = part->drivers.state_dir + kLastGood;
-  struct stat file{};
-  if (lstat(copy.c_str(), &file) != 0 || file.st_uid != geteuid()) return std::nullopt;
-  auto read = drivers::config::load(copy);
+  const auto text = last_good_text(path, part->drivers.state_dir, geteuid());
+  if (!text) return std::nullopt;
+  auto read = drivers::config::load_text(*text);
   auto* loaded = std::get_if<Loaded>(&read);
-  if (loaded == nullptr || !loaded->text.starts_with(origin_line(path))) return std::nullopt;
-  loaded->text.erase(0, origin_line(path).size());
+  if (loaded == nullptr) return std::nullopt;
   std::fputs("nemuri goes on with the last settings that had no faults\n", stderr);
   return std::move(*loaded);
 }
@@ -65,6 +114,12 @@ void keep_as_last_good(const std::string& path, const Loaded& config) {
   const auto kept = drivers::os::write_private_file(config.drivers.state_dir + kLastGood,
                                                     origin_line(path) + config.text);
   if (!kept.ok()) drivers::log::warn("cannot keep a copy of {}: {}", path, kept.error().detail);
+}
+
+bool was_accepted(const std::string& path) {
+  const auto part = drivers::config::load_leniently(path);
+  const auto text = reactor::read_file(path, kMaxCopyBytes);
+  return part && text.ok() && last_good_text(path, part->drivers.state_dir, {}) == text.value();
 }
 
 std::optional<Loaded> load_config_as_service(const std::string& path) {
@@ -83,9 +138,10 @@ std::set<std::string> missing_rights(const drivers::DriverSettings& settings) {
     const auto login = attempt([&] { return read_credential(settings.openstack); });
     if (!login.ok()) out.insert(login.error().detail);
   }
-  const auto& alert = settings.alert.argv;
-  if (!alert.empty() && alert[0].starts_with('/') && access(alert[0].c_str(), X_OK) != 0)
-    out.insert("alert.command: the controller's user cannot run " + alert[0]);
+  if (const std::string& file = settings.redis.password_file; !file.empty())
+    if (const auto password = drivers::os::read_password(file); !password.ok())
+      out.insert("redis.password_file: " + password.error().detail);
+  out.merge(missing_programs(settings));
   for (const std::string& name : {settings.tail.group, settings.tail.operators}) {
     if (name.empty()) continue;
     const group* found = getgrnam(name.c_str());

@@ -10,9 +10,9 @@
 
 namespace tools {
 
-/// Reads the settings at `path`. None: the file has faults or cannot be read; this prints the
-/// faults on stderr. If `state_dir` is given, ignores `path` and returns the default settings with
-/// this folder. That is for pools without conf.yaml (`nemuri run --simulate`).
+/// Reads the settings at `path`, and prints their faults or warnings on stderr. None: the file has
+/// faults or cannot be read. If `state_dir` is given, ignores `path` and returns the default
+/// settings with this folder. That is for pools without conf.yaml (`nemuri run --simulate`).
 std::optional<drivers::config::Loaded> load_config(const std::string& path,
                                                    const std::string& state_dir = {});
 
@@ -20,6 +20,8 @@ std::optional<drivers::config::Loaded> load_config(const std::string& path,
 /// as the user of the service. None: there is no such copy.
 std::optional<drivers::config::Loaded> load_last_good(const std::string& path);
 void keep_as_last_good(const std::string& path, const drivers::config::Loaded& config);
+/// True if the file is the same as when the controller last accepted it.
+bool was_accepted(const std::string& path);
 
 /// Like load_config(), but root then continues as the user of the service. So a command can use
 /// exactly the passwords, keys and programs that the controller can use.

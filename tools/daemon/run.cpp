@@ -159,7 +159,7 @@ int check(const std::string& path, const Loaded& config) {
     faults.insert(path + ": the user nemuri cannot read this file, or enter its folder");
   for (const std::string& fault : faults)
     fail("run", fault);
-  if (!faults.empty()) return kBadUsage;
+  if (!faults.empty() || !config.warnings.empty()) return kBadUsage;
   return std::printf("%s: no faults\n", path.c_str()) < 0 ? kFailed : 0;
 }
 
