@@ -367,6 +367,55 @@ class Controller(WithController):
         self.until(lambda: "s2 may not sleep" in self.log() and "s3 may not sleep" in self.log())
         self.until(lambda: "never sleeps" in nemuri("status", "--power", "--socket", self.socket).stdout)
 
+    def test_dry_run_succeeds_only_if_no_controller_goes_on_acting(self):
+        def dry_run_on():
+            return nemuri("pool", "dry-run", "on", "--config", self.config)
+
+        as_json = json.dumps({"state_dir": self.state, "hosts": [{"name": "r4", "may_sleep": False}]}, indent=1)
+        for text in (as_json.replace("{", "{{").replace("}", "}}"), "  " + CONF.replace("\n", "\n  ")):
+            self.write(text)
+            process = self.start(leads=False)
+            self.assertFalse(self.status()["dry_run"])
+            done = dry_run_on()
+            self.assertEqual(done.returncode, 1)
+            self.assertIn("still moves VMs and hosts; restart it", done.stderr)
+            self.end(process)
+            self.assertEqual(dry_run_on().returncode, 0)
+            process = self.start(leads=False)
+            self.assertTrue(self.status()["dry_run"])
+            self.assertEqual(dry_run_on().returncode, 0)
+            self.end(process)
+
+    def test_the_check_names_files_that_cannot_be_used_but_the_controller_starts(self):
+        for name, text in (("long", "x" * 21), ("notify", "#!/bin/sh\n")):
+            with open(os.open(f"{self.folder}/{name}", os.O_CREAT | os.O_WRONLY, 0o600), "w", encoding="utf-8") as out:
+                out.write(text)
+        cases = {"bmc: {{user: ops, password_file: FOLDER/gone}}": "/gone",
+                 "bmc: {{user: ops, password_file: FOLDER/long}}": "at most 20 bytes",
+                 "alert: {{command: [FOLDER/notify]}}": "alert.command",
+                 "energy: {{full: 70W}}": "above the full power",
+                 "energy: {{price: 3 100 KRW}}": "is not a price",
+                 "alert: {{command: [FOLDER]}}": "alert.command",
+                 "alert: {{command: [nemuri-test-no-such-program]}}": "alert.command"}
+        for line, said in cases.items():
+            self.write(CONF + line.replace("FOLDER", self.folder))
+            checked = nemuri("run", "--check", "--config", self.config)
+            self.assertEqual(checked.returncode, 2, line)
+            self.assertIn(said, checked.stderr)
+        self.write(CONF + "alert: {{command: [cat]}}")
+        self.assertEqual(nemuri("run", "--check", "--config", self.config).returncode, 0)
+        self.write(CONF + "bmc: {{user: ops, password_file: /no/file}}\nalert: {{command: [/no/program]}}\n"
+                   "energy: {{idle: 410W}}")
+        self.start()
+        self.assertIn("idle power of 410W", self.log())
+
+    def test_the_last_good_settings_may_begin_with_a_byte_order_mark(self):
+        self.write("\ufeff" + CONF)
+        self.end(self.start())
+        self.write(CONF + "window: soon\n")
+        self.start()
+        self.assertIn("goes on with the last settings", self.log())
+
     def test_told_to_read_its_settings_again(self):
         process = self.start()
         self.write(CONF + "window: 20s\n")

@@ -137,7 +137,9 @@ class Standby(WithServers):
         a, _ = self.two_controllers()
         for words in (["pool", "dry-run", "on"], ["wake", "--all"]):
             self.assertIn("on the leader", self.nemuri("b", *words).stderr)
-        self.assertIn("standby needs this", self.succeeds(self.nemuri("a", "pool", "dry-run", "on")))
+        changed = self.nemuri("a", "pool", "dry-run", "on")
+        self.assertIn("standby needs this", changed.stdout)
+        self.assertIn("restart it", changed.stderr)
         self.stop(a)
         self.start("a", "leading")
         self.until(lambda: "has newer settings; type there: `nemuri standby add 127.0.0.2" in self.nemuri("a", "status", "--wide").stdout)

@@ -5,8 +5,6 @@
 #include <filesystem>
 #include <fstream>
 
-#include "actors/base/json_text.h"
-#include "drivers/config/edit.h"
 #include "drivers/config/members.h"
 #include "drivers/config/wake_method_rules.h"
 #include "drivers/os/addresses.h"
@@ -22,7 +20,6 @@ namespace tools::cli {
 
 namespace {
 
-using drivers::config::without_key;
 using reactor::Errc;
 using reactor::Error;
 using reactor::Result;
@@ -82,9 +79,8 @@ Result<std::string> with_bmc_login(const std::string& text, const InitOptions& o
   if (options.bmc_user.empty()) return text;
   if (const auto fault = drivers::config::bad_ipmi_user(options.bmc_user))
     return Error{Errc::refused, "--bmc-user: " + *fault};
-  return without_key(text, "bmc") + fmt::format("bmc:\n  user: {}\n  password_file: {}\n",
-                                                actors::json_text(options.bmc_user),
-                                                actors::json_text(copy));
+  return edited_settings(options.config, text, "bmc",
+                         {{"user", options.bmc_user}, {"password_file", copy}});
 }
 
 // libvirt uses these files if nemuri has none.
@@ -121,6 +117,38 @@ Result<std::string> first_settings(const InitOptions& options) {
   return fmt::format(kFirstSettings, pool.empty() ? "nemuri" : "nemuri@" + pool,
                      is_ipv6 ? "[" + address.value() + "]" : address.value(), port) +
          (pool.empty() ? "" : fmt::format(kFurtherPool, pool, port + 1, kPools));
+}
+
+/// Whether the pool's leader is in a dry run. None: no leader answers on this socket.
+std::optional<bool> leader_is_in_dry_run(const std::string& socket) {
+  const auto status = ask(socket, api::GetStatus{}, std::chrono::seconds{10});
+  return status.ok() ? std::optional{status.value().dry_run} : std::nullopt;
+}
+
+// Only a restart begins or ends a dry run. Without systemd, this command cannot do that. It then
+// fails if a controller runs in the other mode, because a script would rely on the new one.
+int put_dry_run_into_effect(const std::string& config, const std::string& socket, bool on) {
+  constexpr const char* kCommand = "pool dry-run";
+  const std::string unit = unit_of(config);
+  const std::string disobeys = config + " is changed, but the controller " +
+                               (on ? "still moves VMs and hosts" : "is still in a dry run");
+  if (unit.empty()) {
+    const auto running = leader_is_in_dry_run(socket);
+    if (!running) return restart_controller(kCommand, config);
+    if (running != on)
+      return fail(kCommand, disobeys + (on ? "; restart it" : "; restart it, without --dry-run"));
+  } else {
+    if (const int code = restart_controller(kCommand, config); code != 0) return code;
+    if (!soon_after_restart([&] { return leader_is_in_dry_run(socket).has_value(); }))
+      return fail(kCommand, config + " is changed, but this controller does not lead, so the " +
+                                "pool may still use the old setting; see: nemuri status");
+    if (leader_is_in_dry_run(socket) != on)
+      return fail(kCommand, disobeys + "; check its options with: systemctl cat " + unit);
+  }
+  std::puts(
+      on ? "nemuri only shows what it would do. `nemuri wake --all` wakes the hosts that sleep."
+         : "nemuri moves VMs and puts empty hosts to sleep. `nemuri tail` shows each decision.");
+  return 0;
 }
 
 }  // namespace
@@ -172,26 +200,20 @@ int set_dry_run(const std::string& config, bool on) {
   if (!text.ok())
     return fail("pool dry-run", config + ": " + text.error().detail + "; type nemuri init first",
                 kBadUsage);
-  const auto read = drivers::config::read(text.value());
-  const auto* known = std::get_if<drivers::config::Loaded>(&read);
-  if (known != nullptr)
-    if (const auto standby = ask(known->drivers.tail_socket(), api::GetControllers{});
-        standby.ok() && standby.value().state != api::ControllerRole::leader)
-      return fail("pool dry-run", "type this on the leader; " + standby.value().why);
-  const auto written = write_settings(
-      config, without_key(text.value(), "dry_run") + (on ? "dry_run: true\n" : "dry_run: false\n"));
+  // This may lack some settings. But change_settings() refuses a file with faults.
+  const auto known = drivers::config::load_leniently(config).value_or(drivers::config::Loaded{});
+  const std::string socket = known.drivers.tail_socket();
+  if (const auto standby = ask(socket, api::GetControllers{});
+      standby.ok() && standby.value().state != api::ControllerRole::leader)
+    return fail("pool dry-run", "type this on the leader; " + standby.value().why);
+  const auto written =
+      change_settings(config, text.value(), "", {{"dry_run", on ? "true" : "false"}});
   if (!written.ok()) return fail("pool dry-run", written.error().detail);
-  if (known != nullptr && known->drivers.redis.listen.find(',') != std::string::npos)
+  if (known.drivers.redis.listen.find(',') != std::string::npos)
     std::puts(
         "The standby needs this change, too: repeat `nemuri standby add ADDRESS | ssh ADDRESS "
         "sh`.");
-  if (const int code = restart_controller("pool dry-run", config);
-      code != 0 || unit_of(config).empty())
-    return code;
-  std::puts(
-      on ? "nemuri only shows what it would do. `nemuri wake --all` wakes the hosts that sleep."
-         : "nemuri moves VMs and puts empty hosts to sleep. `nemuri tail` shows each decision.");
-  return 0;
+  return put_dry_run_into_effect(config, socket, on);
 }
 
 }  // namespace tools::cli

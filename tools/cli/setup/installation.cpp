@@ -6,12 +6,15 @@
 
 #include <cstring>
 #include <filesystem>
+#include <thread>
 
 #include "drivers/config/config.h"
+#include "drivers/config/edit.h"
 #include "drivers/config/text_rules.h"
 #include "drivers/os/child.h"
 #include "drivers/os/private_files.h"
 #include "drivers/os/service.h"
+#include "tools/base/load_config.h"
 #include "tools/cli/commands.h"
 
 namespace tools::cli {
@@ -39,6 +42,22 @@ Result<Unit> write_settings(const std::string& path, const std::string& text) {
   const std::string why = faults ? to_text(*faults, path, "; ") : std::strerror(errno);
   unlink(next.c_str());
   return Error{Errc::refused, "cannot change " + path + ", so nothing was done: " + why};
+}
+
+Result<std::string> edited_settings(const std::string& path, const std::string& text,
+                                    const std::string& section,
+                                    const std::map<std::string, std::string>& values) {
+  auto edited = drivers::config::with_values(text, section, values);
+  if (edited.ok()) return edited;
+  return Error{Errc::refused,
+               "cannot change " + path + ", so nothing was done: " + edited.error().detail};
+}
+
+Result<Unit> change_settings(const std::string& path, const std::string& text,
+                             const std::string& section,
+                             const std::map<std::string, std::string>& values) {
+  const auto edited = edited_settings(path, text, section, values);
+  return edited.ok() ? write_settings(path, edited.value()) : edited.error();
 }
 
 std::string instance_of(const std::string& config) {
@@ -88,8 +107,22 @@ int restart_controller(const char* command, const std::string& config) {
                stderr);
     return 0;
   }
-  const auto done = control_unit("restart", unit);
-  return done.ok() ? 0 : fail(command, done.error().detail);
+  if (const auto done = control_unit("restart", unit); !done.ok())
+    return fail(command, done.error().detail);
+  // A controller that cannot read the file starts all the same, with its last good settings.
+  if (soon_after_restart([&] { return was_accepted(config); })) return 0;
+  return fail(command, "the controller has restarted, but has not confirmed that it uses " +
+                           config + "; see `nemuri run --check` and: journalctl -u " + unit);
+}
+
+bool soon_after_restart(const std::function<bool()>& holds) {
+  using namespace std::chrono_literals;
+  const auto deadline = std::chrono::steady_clock::now() + 30s;  // a lease ends much sooner
+  while (!holds()) {
+    if (std::chrono::steady_clock::now() >= deadline) return false;
+    std::this_thread::sleep_for(200ms);
+  }
+  return true;
 }
 
 // A child does it, because root must give up its rights for that, and needs them afterwards.

@@ -5,7 +5,6 @@
 #include <filesystem>
 #include <set>
 
-#include "drivers/config/edit.h"
 #include "drivers/config/text_rules.h"
 #include "drivers/redis/lease.h"
 #include "drivers/redis/sentinels.h"
@@ -266,6 +265,10 @@ int use_redis(const RedisOptions& options) {
   }
   const auto target = drivers::redis::endpoint_of(next, config->settings.pool);
   if (!target.ok()) return fail("redis use", target.error().detail, kBadUsage);
+  const auto text = edited_settings(
+      options.config, config->text, "redis",
+      {{"url", options.url}, {"user", options.user}, {"password_file", next.redis.password_file}});
+  if (!text.ok()) return fail("redis use", text.error().detail);
   const auto as_service = [&](const auto& work) {
     return as_service_user("redis use", next.state_dir, work);
   };
@@ -274,10 +277,8 @@ int use_redis(const RedisOptions& options) {
     if (const auto done = control_unit("stop", unit); !done.ok())
       return fail("redis use", done.error().detail);
   int code = as_service([&] { return copy_state(*config, target.value()); }) ? 0 : kFailed;
-  const std::string text = drivers::config::with_values(
-      config->text, "redis",
-      {{"url", options.url}, {"user", options.user}, {"password_file", next.redis.password_file}});
-  if (const auto written = code == 0 ? write_settings(options.config, text) : Unit{}; !written.ok())
+  if (const auto written = code == 0 ? write_settings(options.config, text.value()) : Unit{};
+      !written.ok())
     code = fail("redis use", written.error().detail);
   if (code == 0) std::puts("The pool's state is copied, and conf.yaml names the new Redis.");
   if (code != 0 && unit_of(options.config).empty()) return code;

@@ -9,7 +9,6 @@
 #include <filesystem>
 #include <thread>
 
-#include "drivers/config/edit.h"
 #include "drivers/os/private_files.h"
 #include "drivers/power/secret.h"
 #include "drivers/redis/server.h"
@@ -148,9 +147,8 @@ int add_standby(const StandbyOptions& options) {
       drivers::redis::parse_url(config->drivers.redis.listen).value().servers;
   if (std::ranges::count(all, options.address, &HostPort::host) == 0) {
     all.push_back({options.address, all.front().port});
-    const auto written = write_settings(
-        options.config,
-        drivers::config::with_values(config->text, "redis", {{"listen", to_string(all)}}));
+    const auto written =
+        change_settings(options.config, config->text, "redis", {{"listen", to_string(all)}});
     if (!written.ok()) return fail("standby add", written.error().detail);
     if (const int code = restart_controller("standby add", options.config); code != 0) return code;
     wake_hosts(*config);
@@ -188,9 +186,8 @@ int remove_standby(const StandbyOptions& options) {
         return fail("standby remove",
                     "first type on " + options.address +
                         ": systemctl disable --now nemuri. Then type this on the leader");
-  const auto written = write_settings(
-      options.config,
-      drivers::config::with_values(config->text, "redis", {{"listen", to_string(all)}}));
+  const auto written =
+      change_settings(options.config, config->text, "redis", {{"listen", to_string(all)}});
   if (!written.ok()) return fail("standby remove", written.error().detail);
   fmt::print(
       "{} is no standby any more, but it still knows all secrets of the pool. To replace them, "
