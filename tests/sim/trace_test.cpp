@@ -59,26 +59,69 @@ TEST_CASE("trace: Bitbrains: cores and RAM of the VM, then tenths of a percent")
 TEST_CASE("trace: what is wrong: file, line, column and what was expected") {
   CHECK(planetlab("a,1,2\nb,1\n") == "f:2: has 1 values; expected 2 as in line 1");
   CHECK(planetlab("a,1\nb,1,2\n") == "f:2: has 2 values; expected 1 as in line 1");
-  const std::string percent = "; expected a whole number of percent, 0 to 100";
+  const std::string percent = "; expected a number of percent, 0 to 100";
   CHECK(planetlab("a,1,NaN\n") == "f:1: column 3 is 'NaN'" + percent);
   CHECK(planetlab("a,-1\n") == "f:1: column 2 is '-1'" + percent);
   CHECK(planetlab("a,101\n") == "f:1: column 2 is '101'" + percent);
-  CHECK(planetlab("a,1.5\n") == "f:1: column 2 is '1.5'" + percent);
+  CHECK(planetlab("a,1.5.2\n") == "f:1: column 2 is '1.5.2'" + percent);
   CHECK(planetlab("a,99999999999999999999\n") ==
         "f:1: column 2 is '99999999999999999999'" + percent);
   CHECK(planetlab("a,1\nb,\n") == "f:2: column 2 is ''" + percent);
-  CHECK(planetlab("a,1\n\nb,1\n") == "f:2: has 1 columns; expected name and then values");
-  CHECK(planetlab("a\n") == "f:1: has 1 columns; expected name and then values");
-  CHECK(planetlab("\n") == "f:1: has 1 columns; expected name and then values");
+  const std::string values = " and then values, with commas between them";
+  CHECK(planetlab("a,1\n\nb;1\n") == "f:3: has 1 columns; expected name" + values);
+  CHECK(planetlab("a\n") == "f:1: has 1 columns; expected name" + values);
+  CHECK(planetlab("\n") == "f: has no line");
   CHECK(planetlab("") == "f: has no line");
-  CHECK(bitbrains("2,4,2926\n") ==
-        "f:1: has 3 columns; expected name,cores,MHz,RAM_MB and then values");
+  CHECK(bitbrains("2,4,2926\n") == "f:1: has 3 columns; expected name,cores,MHz,RAM_MB" + values);
   CHECK(bitbrains("2,0,2926,1,5\n") == "f:1: column 2 is '0'; expected a number of cores");
   CHECK(bitbrains("2,1,2926,0,5\n") == "f:1: column 4 is '0'; expected RAM in MB");
   CHECK(bitbrains("2,1,2926,1,10001\n").find("column 5 is '10001'") != std::string::npos);
 }
 
-TEST_CASE("packed file: what is no gzip file, is cut off, or is not there") {
+TEST_CASE("trace: as a spreadsheet saves it") {
+  const auto read =
+      read_trace("\xef\xbb\xbf\"mail\", 7.54,\"33\"\r\n,,\r\n\r\n", TraceFormat::planetlab, "f");
+  REQUIRE(read.ok());
+  REQUIRE(read.value().size() == 1);
+  CHECK(read.value()[0].name == "mail");
+  CHECK(read.value()[0].per_mille == std::vector<std::int16_t>{75, 330});
+}
+
+TEST_CASE("trace: a header or a time does not become a VM") {
+  CHECK(planetlab("Name,1,2\nmail,7,9\n").starts_with("f:1: 'Name' begins a header"));
+  CHECK(planetlab("3/9/2026 7:15,7,9\n").starts_with("f:1: '3/9/2026 7:15' is a time"));
+  CHECK(planetlab("1770000000,7\n1770000060,8\n1770000120,9\n")
+            .starts_with("f:3: '1770000120' is a time"));
+  CHECK(planetlab("10.0.0.1,7\n146-179_surfsnel,8\n").empty());
+}
+
+TEST_CASE("scenario: a trace: a VM gets the row with its name") {
+  const TraceFolder folder;
+  const std::string rest =
+      ", on: wh, memory: 1GiB, load: {trace: " + folder.packed("n1,11\nmail,22\nn0,33\n");
+  const auto load_of = [&](const std::string& entry) {
+    const auto scenario = std::get<Scenario>(read_scenario(scenario_with(entry)));
+    return std::get<LoadTrace>(scenario.vms[0].load).per_mille[0];
+  };
+  CHECK(load_of("{name: mail" + rest + "}}") == 220);
+  CHECK(load_of("{name: \"n{n}\", count: 2" + rest + "}}") == 330);
+  CHECK(load_of("{name: dns" + rest + ", row: 2}}") == 220);
+  CHECK(faults_of("{name: dns" + rest + "}}").find("has no row 'dns'") != std::string::npos);
+  CHECK(faults_of("{name: mail" + rest + ", every: 45s}}").find("ends after 45s") !=
+        std::string::npos);
+}
+
+TEST_CASE("scenario: what would be dropped, wrong or too large is a fault") {
+  const std::string vm = "{name: vm, on: wh, memory: 1GiB, load: []}";
+  REQUIRE(faults_of(vm + "\nconf:\n# dry_run: true") == "");
+  CHECK(faults_of(vm + "\n---\nseed: 5").starts_with("s:7:1: has a second document"));
+  CHECK(tests::faults_of(scenario_with(vm), {{"hosts.wh.watts.full", "40W"}})
+            .find("idle power above its full power") != std::string::npos);
+  CHECK(faults_of(vm + "\n  - {name: \"x{n}\", count: 1000000, on: wh, memory: 1GiB, load: []}")
+            .find("at most 1 000 000 VMs") != std::string::npos);
+}
+
+TEST_CASE("packed file: what is plain, is cut off, or is not there") {
   const TraceFolder folder;
   const auto fault = [](const std::string& path) {
     const auto read = read_packed(path);
@@ -88,7 +131,7 @@ TEST_CASE("packed file: what is no gzip file, is cut off, or is not there") {
   CHECK(read_packed(path).value() == "a,1\n");
   CHECK(fault(path + "x").find(path + "x: cannot be opened: No such file") == 0);
   folder.plain("a,1\n");
-  CHECK(fault(path) == path + ": is not a gzip file; expected one, as `gzip` makes it");
+  CHECK(read_packed(path).value() == "a,1\n");
   folder.plain("");
   CHECK(fault(path) == path + ": is empty");
   folder.packed("");
@@ -117,9 +160,9 @@ TEST_CASE("scenario: a trace: a VM a row, in parts; the first value until the se
   CHECK(world.vms()[2].wants == 150'000);
 }
 
-TEST_CASE("scenario: a trace: changes come at their times, the last one stays") {
+TEST_CASE("scenario: a trace: changes come at their times") {
   const TraceFolder folder;
-  const std::string path = folder.packed("2,2,2926,2048,500,500,1054,0\n");
+  const std::string path = folder.packed("2,2,2926,2048,500,500,1054,0,0,0\n");
   const auto scenario = std::get<Scenario>(read_scenario(scenario_with(
       "{name: vm, on: wh, load: {trace: " + path + ", format: bitbrains, every: 10s}}")));
   CHECK(scenario.vms[0].vcpus == 2);
@@ -137,7 +180,7 @@ TEST_CASE("scenario: a trace: faults name the trace's line too") {
   const std::string path = folder.packed("a,10\nb,x\n");
   CHECK(faults_of("{name: \"vm{n}\", on: wh, memory: 1GiB, load: {trace: " + path + "}}") ==
         "s:6:49: vms[1].load: " + path +
-            ":2: column 2 is 'x'; expected a whole number of percent, 0 to 100\n");
+            ":2: column 2 is 'x'; expected a number of percent, 0 to 100\n");
   CHECK(faults_of("{name: vm, on: wh, memory: 1GiB, load: {part: 1/4}}").find("names no file") !=
         std::string::npos);
   CHECK(faults_of("{name: vm, on: wh, memory: 1GiB, load: {part: 5/4}}")

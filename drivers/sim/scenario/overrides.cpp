@@ -27,7 +27,7 @@ Wrong set_in_list(const YAML::Node& list, std::string_view name, std::string_vie
 Wrong set_in_map(YAML::Node map, const std::string& name, std::string_view rest,
                  const std::string& value) {
   if (!rest.empty()) {
-    if (!map[name]) map[name] = YAML::Node{YAML::NodeType::Map};
+    if (!map[name] || map[name].IsNull()) map[name] = YAML::Node{YAML::NodeType::Map};
     return set(map[name], rest, value);
   }
   if (map[name] && !map[name].IsScalar()) return "is not a single value that can be set";

@@ -91,6 +91,9 @@ void read_power(Reading& in, const YAML::Node& node, const std::string& label, P
   if (node["points"] && (node["idle"] || node["full"]))
     in.reader.fault(node["points"].Mark(), label + ".points",
                     "says what `idle` and `full` say; give either");
+  if (!node["points"] && power.awake.front() > power.awake.back())
+    in.reader.fault(node.Mark(), label,
+                    "has an idle power above its full power; write both `idle` and `full`");
   if (!node["transition"]) power.transition = power.awake.front();
 }
 

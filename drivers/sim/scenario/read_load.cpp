@@ -169,6 +169,12 @@ LoadPlan read_trace_load(Reading& in, const YAML::Node& node, const std::string&
   LoadPlan plan{entry.load};
   const Trace* trace = find_trace(in, node, label, entry.format);
   if (!trace) return plan;
+  const Duration covered = entry.load.every * std::ssize(trace->front().per_mille);
+  if (covered < in.out.length)
+    in.reader.fault(node.Mark(), label,
+                    "the trace ends after " +
+                        config::show_quantity(covered.count(), Measure::milliseconds) +
+                        ", before the scenario does; shorten `length`, or correct `every`");
   plan.rows = rows_of(*trace, entry);
   if (plan.rows.empty())
     in.reader.fault(

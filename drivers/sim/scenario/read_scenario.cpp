@@ -4,6 +4,7 @@
 #include "drivers/config/table.h"
 #include "drivers/sim/scenario/overrides.h"
 #include "drivers/sim/scenario/reading.h"
+#include "drivers/yaml/document.h"
 #include "reactor/fd.h"
 
 namespace drivers::sim {
@@ -21,7 +22,7 @@ actors::Settings default_settings() {
 namespace {
 
 void read_conf(Reading& in, const YAML::Node& node) {
-  if (!node) return;
+  if (!node || node.IsNull()) return;
   if (!node.IsMap())
     return in.reader.fault(node.Mark(), "conf", "is not a section; expected settings of conf.yaml");
   config::Loaded conf{in.out.settings, {}};
@@ -97,8 +98,10 @@ config::Faults whole_file(std::string message) {
 std::variant<Scenario, config::Faults> read_scenario(std::string_view text,
                                                      const std::vector<Override>& overrides,
                                                      const std::string& folder) {
+  auto [root, problem] = yaml::parse(text);
+  if (problem)
+    return config::Faults{{problem->mark.line + 1, problem->mark.column + 1, "", problem->message}};
   try {
-    YAML::Node root = YAML::Load(std::string{text});
     if (!root.IsMap()) return whole_file("is not a list of `key: value` lines");
     if (auto faults = apply(overrides, root); !faults.empty()) return faults;
     auto read = read_tree(root, folder);

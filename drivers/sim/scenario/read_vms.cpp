@@ -8,6 +8,8 @@ using config::Text;
 
 namespace {
 
+constexpr std::int64_t kMaxVms = 1'000'000;
+
 // Paper §IV-B: at an intensity of 0.6 and 100 % CPU, a VM changes 200 MB of memory per second.
 std::int64_t dirty_bytes_at(std::int64_t intensity_pct) {
   return intensity_pct * 200 * kMegabyte / 60;
@@ -62,6 +64,9 @@ void give_load(const LoadPlan& plan, std::size_t n, VmModel& vm) {
 
 void add_all(Reading& in, const YAML::Node& node, const std::string& label, const VmEntry& vms) {
   if (vms.on.empty()) return;  // already reported as a fault
+  if (std::ssize(in.out.vms) + vms.count > kMaxVms)
+    return in.reader.fault(node.Mark(), label + "count",
+                           "a scenario may have at most 1 000 000 VMs");
   for (std::int64_t n = 0; n < vms.count; ++n) {
     VmModel vm = vms.model;
     vm.name = numbered(vms.model.name, n);
@@ -91,6 +96,27 @@ void check_trace(Reading& in, const YAML::Node& node, const std::string& label, 
     need(in, node, label, {"memory"});
 }
 
+// If the trace has a row with the name of each VM, the VMs get those rows. Otherwise a group gets
+// the rows in their order. For a single VM, the first of several rows would only be a guess.
+void match_rows_by_name(Reading& in, const YAML::Node& node, const std::string& label,
+                        VmEntry& vms) {
+  std::vector<const TraceRow*>& rows = vms.load.rows;
+  if (rows.size() < 2) return;
+  std::map<std::string_view, const TraceRow*> by_name;
+  for (const TraceRow* row : rows)
+    by_name.emplace(row->name, row);
+  std::vector<const TraceRow*> named;
+  for (std::int64_t n = 0; n < vms.count; ++n)
+    if (const auto found = by_name.find(numbered(vms.model.name, n)); found != by_name.end())
+      named.push_back(found->second);
+  if (std::ssize(named) == vms.count)
+    rows = std::move(named);
+  else if (!is_pattern(vms.model.name))
+    in.reader.fault(node.Mark(), label + "load",
+                    "the trace has no row '" + vms.model.name +
+                        "'; name the VM like its row, or choose one with `row: NUMBER`");
+}
+
 void read_vm(Reading& in, const YAML::Node& node, const std::string& label) {
   VmEntry vms;
   VmModel& vm = vms.model;
@@ -117,6 +143,7 @@ void read_vm(Reading& in, const YAML::Node& node, const std::string& label) {
   vm.dirty_bytes = megabytes * kMegabyte + dirty_bytes_at(intensity);
   if (node["load"]) vms.load = read_load(in, node["load"], label + "load", vm.vcpus);
   check_trace(in, node, label, vms);
+  match_rows_by_name(in, node, label, vms);
   read_place(in, node["on"], label + "on", vms);
   add_all(in, node, label, vms);
 }

@@ -34,8 +34,9 @@ using Trace = std::vector<TraceRow>;  ///< at least one row; all rows have the s
 reactor::Result<Trace> read_trace(const std::string& text, TraceFormat format,
                                   const std::string& file);
 
-/// Returns the text of a gzip file. Errors: unreachable (it cannot be opened), malformed (it is no
-/// gzip file, is cut off or damaged, or has more than 256 MiB). `detail` begins with the path.
+/// Returns the text of a plain file or a gzip file. Errors: unreachable (it cannot be opened),
+/// malformed (it is empty, cut off or damaged, or has more than 256 MiB). `detail` begins with the
+/// path.
 reactor::Result<std::string> read_packed(const std::string& path);
 
 }  // namespace drivers::sim
