@@ -58,6 +58,30 @@ TEST_CASE("/proc/meminfo: used is what is not available") {
   CHECK(!memory_use("MemTotal: 5 kB\n"));
 }
 
+TEST_CASE("host reader: the cache of ZFS is available, down to its minimum") {
+  const TempFolder folder;
+  AgentSettings settings;
+  settings.proc = folder.file("proc");
+  write(settings.proc + "/stat", kStat);
+  write(settings.proc + "/meminfo", "MemTotal: 67108864 kB\nMemAvailable: 3145728 kB\n");
+  const auto used_gib = [&](std::int64_t cache_gib) {
+    write(settings.proc + "/spl/kstat/zfs/arcstats",
+          "9 1 0x01 147 39984 5211436513 88151043923744\n"
+          "name                            type data\n"
+          "c                               4    51539607552\n"
+          "c_min                           4    2147483648\n"
+          "c_max                           4    67645734912\n"
+          "size                            4    " +
+              std::to_string(cache_gib << 30) +
+              "\n"
+              "compressed_size                 4    1048576\n");
+    return read_host(settings).value().memory.count >> 20;
+  };
+  CHECK(read_host(settings).value().memory.count == 61 << 20);
+  CHECK(used_gib(44) == 19);
+  CHECK(used_gib(1) == 61);
+}
+
 TEST_CASE("/proc/PID/stat: a name with brackets and blanks: CPU and start are found") {
   const auto cpu = process_counters(process_stat("qemu (vm) 1", 50, 25, 9000), 100);
   REQUIRE(cpu);

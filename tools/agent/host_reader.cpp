@@ -86,8 +86,25 @@ reactor::Fd open_domain_cgroup(const std::string& sys, std::string_view cgroups)
                        "/../cpu.stat");
 }
 
+// Returns the part of ZFS's cache (the ARC) that ZFS gives up when programs need memory. Linux does
+// not count the ARC in MemAvailable, although it can fill nearly all RAM. It shrinks down to c_min:
+// see arc_evictable_memory() in OpenZFS. The lines have the form "NAME TYPE BYTES".
+actors::Kib reclaimable_arc(std::string_view arcstats) {
+  std::optional<std::int64_t> size, minimum;
+  while (!arcstats.empty() && !(size && minimum)) {
+    std::string_view line = next_line(arcstats);
+    const std::string_view name = next_word(line);
+    next_word(line);
+    if (name == "size") size = actors::to_number(next_word(line));
+    if (name == "c_min") minimum = actors::to_number(next_word(line));
+  }
+  if (!size || !minimum) return {};
+  return {std::max<std::int64_t>(*size - *minimum, 0) / 1'024};
+}
+
 std::optional<Memory> machine_memory(const AgentSettings& settings) {
-  return memory_use(text_of(settings.proc + "/meminfo"));
+  return memory_use(text_of(settings.proc + "/meminfo"),
+                    text_of(settings.proc + "/spl/kstat/zfs/arcstats"));
 }
 
 }  // namespace
@@ -101,11 +118,11 @@ std::optional<std::int64_t> busy_time(std::string_view stat, std::int64_t ticks_
   return busy * (1'000'000 / ticks_per_second);
 }
 
-std::optional<Memory> memory_use(std::string_view meminfo) {
+std::optional<Memory> memory_use(std::string_view meminfo, std::string_view arcstats) {
   const auto total = value_of(meminfo, "MemTotal:"), available = value_of(meminfo, "MemAvailable:");
   if (!total || !available) return std::nullopt;
   return Memory{{*total},
-                {std::max<std::int64_t>(*total - *available, 0)},
+                {std::max<std::int64_t>(*total - *available - reclaimable_arc(arcstats).count, 0)},
                 {value_of(meminfo, "SwapFree:").value_or(0)}};
 }
 

@@ -59,7 +59,8 @@ struct Memory {
   actors::Kib total, used;  ///< used: memory that is not available for new programs
   actors::Kib free_swap{};
 };
-std::optional<Memory> memory_use(std::string_view meminfo);
+/// `arcstats` is the text of /proc/spl/kstat/zfs/arcstats, or empty on a host without ZFS.
+std::optional<Memory> memory_use(std::string_view meminfo, std::string_view arcstats = {});
 
 /// Parses /proc/PID/stat. None: the text is malformed, or the process is a zombie or dead.
 std::optional<ProcessCounters> process_counters(std::string_view stat,
