@@ -63,10 +63,8 @@ MemoryActions MemoryManager::step(reactor::Instant now, const HostMemory& host,
 MemoryActions MemoryManager::hand_back() {
   MemoryActions out;
   expire_plan();
-  for (Guest& guest : guests_) {
+  for (Guest& guest : guests_)
     guest.balloon.read(now_, guest.reading, nullptr);
-    if (guest.reading.paused_by_agent) out.push_back({ActionKind::resume, guest.reading.vm});
-  }
   share({}, out);
   return out;
 }
@@ -93,8 +91,10 @@ void MemoryManager::read(const std::vector<GuestReading>& readings) {
     guests_[i].reading = reading;
     if (!reading.paused_by_agent) guests_[i].ran_at = now_;
     guests_[i].balloon.read(now_, reading, is_planned ? &*planned : nullptr);
-    guests_[i].grows = before > Kib{} && std::max(reading.resident - before,
-                                                  guests_[i].balloon.deflation()) > ports::kMib;
+    const Kib taken = std::max(reading.resident - before, guests_[i].balloon.deflation());
+    const Kib growth = before > Kib{} ? taken : Kib{};
+    guests_[i].grows = growth > ports::kMib;
+    if (!reading.paused_by_agent) guests_[i].growth = growth;
   }
 }
 
@@ -222,9 +222,18 @@ std::vector<MemoryManager::Guest*> MemoryManager::takers(bool in_danger) {
   return out;
 }
 
+// True if a paused guest can grow as fast as it did before, for the time that the agent needs to
+// pause it again, and then still has some room. Its pause alone never makes this true: the memory
+// stops falling then, but nothing has been freed.
+bool MemoryManager::may_grow_again(const Guest& guest, Kib danger) const {
+  if (!guest.growth || now_ < try_resume_at_) return false;
+  const Kib room_to_run = host_.total / 25;
+  return headroom_of(host_) >= danger + *guest.growth * kSecondsToReact + room_to_run;
+}
+
 // Linux would kill the largest VM. So the VMs that take the last memory wait until others have
 // left. A VM runs on if all that it can still take fits, because only a running VM can migrate.
-// The others go on one by one, while the danger is far.
+// The others go on one by one, if there is room for their growth.
 void MemoryManager::prevent_kill(Kib fall, MemoryActions& out) {
   fall = std::max(fall, sum([](const Guest& one) { return one.balloon.deflation(); }));
   Kib low = host_.total / 50;
@@ -237,8 +246,7 @@ void MemoryManager::prevent_kill(Kib fall, MemoryActions& out) {
       left -= guest.balloon.exposure();
   for (Guest* guest : takers(headroom_of(host_) < danger)) {
     left -= guest->balloon.exposure();
-    const bool may_try = now_ >= try_resume_at_ && headroom_of(host_) >= danger + host_.total / 25;
-    const bool waits = left < Kib{} && !may_try;
+    const bool waits = left < Kib{} && !may_grow_again(*guest, danger);
     if (waits == guest->reading.paused_by_agent) continue;
     try_resume_at_ = now_ + kSecondsToReact * 1s;
     out.push_back({waits ? ActionKind::pause : ActionKind::resume, guest->reading.vm});

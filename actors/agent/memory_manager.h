@@ -25,7 +25,7 @@ class MemoryManager {
   /// Call this each second, with all active domains in the order of their UUIDs.
   MemoryActions step(reactor::Instant now, const HostMemory& host,
                      const std::vector<GuestReading>& guests);
-  /// The agent ends. Gives out all that is free, and resumes the VMs that it has paused.
+  /// The agent ends. Gives out all that is free. A paused VM stays paused, because it has no room.
   MemoryActions hand_back();
   /// Call this if a `set_size` has failed.
   void refused(const VmId& vm);
@@ -44,6 +44,9 @@ class MemoryManager {
     Balloon balloon;
     bool grows = false;         ///< on the host, since the last reading
     reactor::Instant ran_at{};  ///< when it was last seen without our pause
+    /// What it took from the host in its last second before our pause. None: an earlier agent has
+    /// paused it.
+    std::optional<Kib> growth{};
 
     Levels levels{};
     Kib goal{};
@@ -61,6 +64,7 @@ class MemoryManager {
   void set_goals(Kib capacity, Kib kept_free);
   void limit_growth(Kib capacity);
   std::vector<Guest*> takers(bool in_danger);
+  bool may_grow_again(const Guest& guest, Kib danger) const;
   void prevent_kill(Kib fall, MemoryActions& out);
 
   reactor::Instant now_{}, try_resume_at_{};

@@ -31,6 +31,7 @@ struct TightHost {
       if (action.kind == set_period) period = action.period;
       if (action.kind == pause || action.kind == resume)
         guest.paused_by_agent = action.kind == pause;
+      if (action.kind == resume) ++resumes;
     }
   }
 
@@ -40,6 +41,7 @@ struct TightHost {
   reactor::Instant now{1h};
   reactor::Duration period{};
   Kib others = kGib * 8, growth{}, swap{};
+  int resumes = 0;
   bool has_controller = true, migrates = false, hangs = false;
 };
 
@@ -108,15 +110,35 @@ TEST_CASE_FIXTURE(TightHost,
   run(1h);
   REQUIRE(guest.paused_by_agent);
   CHECK(guest.resident < kGib * 12);
-  SUBCASE("others leave") {
-    others = kGib;
-    run(1s);
-  }
-
-  SUBCASE("the agent ends") {
+  SUBCASE("the agent goes on") {}
+  SUBCASE("another agent follows") {
     obey(manager.hand_back());
+    manager = {};
   }
+  run(1min);
+  CHECK(resumes == 0);
+  others = kGib;
+  run(1s);
   CHECK_FALSE(guest.paused_by_agent);
+}
+
+TEST_CASE_FIXTURE(TightHost, "memory manager: a paused VM needs room for the growth that it had") {
+  plan.guests.clear();
+  others = kGib * 10;
+  growth = kGib * 3 / 4;
+  run(1min);
+  REQUIRE(guest.paused_by_agent);
+  const auto available = [&] { return kGib * 20 - others - guest.resident; };
+  REQUIRE(available() > kGib * 2);  // that is much for a guest that rests
+  CHECK(resumes == 0);
+  others -= kGib * 3 / 2;
+  REQUIRE(available() < guest.size - guest.resident);
+  run(1s);
+  CHECK(resumes == 1);
+  run(1min);
+  CHECK(guest.paused_by_agent);
+  CHECK(resumes == 1);
+  CHECK(available() > kGib);
 }
 
 TEST_CASE_FIXTURE(TightHost, "memory manager: a VM that grows is not paused") {

@@ -97,6 +97,11 @@ void Balloons::keep_holes_open() {
 
 void Balloons::hand_back() {
   carry_out(manager_.hand_back());
+  for (const actors::VmId& vm : paused_)
+    drivers::log::warn(
+        "VM {0} stays paused, because this host has no memory for it; the next agent resumes it "
+        "when there is room; without an agent, type: virsh resume {0}",
+        vm.text());
   if (manager_.has_balloons())
     drivers::log::warn(
         "this host has too little memory to release all balloons; without an agent, use virsh "
