@@ -109,3 +109,27 @@ TEST_CASE("duties: services and kernel modules that other machines need; clients
                                      "nemuri controller", "nfs exports", "redis-sentinel"};
   CHECK(other_duties(settings) == all);
 }
+
+TEST_CASE("duties: an ordinary user cannot keep the host awake by the name of a process") {
+  const FakeKernel kernel;
+  AgentSettings settings;
+  settings.sys = kernel.sys();
+  settings.proc = kernel.sys() + "/proc";
+  const std::string no_login = "4294967295",
+                    session = "/user.slice/user-1003.slice/session-8.scope";
+  const auto counts = [&](const std::string& user, const std::string& login,
+                          const std::string& cgroup) {
+    kernel.write("proc/31/comm", "glusterfsd\n");
+    kernel.write("proc/31/status", "Name:\tglusterfsd\nUid:\t" + user + "\t0\t0\t0\nGid:\t0\n");
+    kernel.write("proc/31/loginuid", login);
+    kernel.write("proc/31/cgroup", "0::" + cgroup + "\n");
+    return !other_duties(settings).empty();
+  };
+  CHECK_FALSE(counts("1003", "1003", session));
+  CHECK_FALSE(counts("1003", "1003", "/system.slice/cron.service"));
+  CHECK_FALSE(counts("1003", no_login, "/user.slice/user-1003.slice/user@1003.service/app.slice"));
+  CHECK_FALSE(counts("65534", no_login, "/"));
+  CHECK(counts("0", "1003", session));  // by sudo
+  CHECK(counts("64045", no_login, "/"));
+  CHECK(counts("1001", no_login, "/system.slice/docker-5e1f.scope"));
+}

@@ -60,6 +60,30 @@ void add_objects(const std::filesystem::path& folder, std::map<std::string, std:
   }
 }
 
+// Accounts of people begin at UID_MIN of login.defs(5). Debian and systemd also give numbers from
+// 61000 on to services, such as 64045 to Ceph. 65534 is `nobody`.
+bool is_system_account(std::int64_t user) {
+  return user < 1'000 || (user >= 61'000 && user < 65'534);
+}
+
+// True if an ordinary user has started this process. Such a user can give a process any name.
+//
+// A container or a unit of systemd may also run with an ordinary account. But it has a cgroup
+// outside of user.slice, and it does not come from a login or a crontab, which set `loginuid`.
+bool is_of_ordinary_user(const std::filesystem::path& process) {
+  constexpr std::int64_t kNoLogin = UINT32_MAX;
+  const std::string status = read_file(process / "status").value_or("");
+  std::string_view ids =
+      std::string_view{status}.substr(std::min(status.find("\nUid:"), status.size()));
+  next_line(ids);
+  next_word(ids);
+  if (is_system_account(actors::to_number(next_word(ids)).value_or(0))) return false;
+  const std::string cgroups = read_file(process / "cgroup").value_or("");
+  const bool is_managed =
+      !cgroups.ends_with("0::/\n") && cgroups.find(":/user.slice/") == cgroups.npos;
+  return !is_managed || read_number(process / "loginuid").value_or(kNoLogin) != kNoLogin;
+}
+
 void add_services(const std::string& proc, std::set<std::string>& found) {
   for (const std::string& pid : names_in(proc)) {
     if (!actors::to_number(pid)) continue;
@@ -67,9 +91,9 @@ void add_services(const std::string& proc, std::set<std::string>& found) {
     const auto text = read_file(process / "comm");
     std::string_view rest = text ? std::string_view{*text} : std::string_view{};
     const std::string_view name = next_line(rest);
-    if (std::ranges::count(kServices, name) > 0 ||
-        (std::ranges::count(kRedisServers, name) > 0 && serves_others(process)))
-      found.emplace(name);
+    const bool is_server = std::ranges::count(kServices, name) > 0 ||
+                           (std::ranges::count(kRedisServers, name) > 0 && serves_others(process));
+    if (is_server && !is_of_ordinary_user(process)) found.emplace(name);
   }
 }
 

@@ -14,7 +14,8 @@
 namespace tools::agent {
 
 /// Storage and cluster services that run here for other machines, such as "ceph-osd" or "nfs
-/// exports". If this host slept, the others would lose their disks or their cluster. Sorted.
+/// exports". If this host slept, the others would lose their disks or their cluster. The
+/// programs of ordinary users do not count. Sorted.
 std::vector<std::string> other_duties(const AgentSettings& settings);
 
 /// Finds out whether a person works on this host, in ssh, tmux or any other terminal. Returns a
