@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include <cstdlib>
+#include <ctime>
 
 #include "actors/base/text.h"
 #include "tests/agent/agent_bench.h"
@@ -71,26 +72,29 @@ class Process {
     return WIFEXITED(status) && watch.had() < limit ? WEXITSTATUS(status) : -1;
   }
 
+  /// 0: it cannot be measured.
   std::int64_t anonymous_kib() const {
-    std::string_view rest{status_ = agent::read_file(path("status")).value_or("")};
+    const std::string status = agent::read_file(path("status")).value_or("");
+    std::string_view rest = status;
     while (!rest.empty()) {
       std::string_view line = agent::next_line(rest);
-      if (agent::next_word(line) == "RssAnon:") return *actors::to_number(agent::next_word(line));
+      if (agent::next_word(line) == "RssAnon:")
+        return actors::to_number(agent::next_word(line)).value_or(0);
     }
-    return -1;
+    return 0;
   }
-  /// All threads', in nanoseconds.
+  /// Of all threads, also those that have ended.
   std::int64_t cpu_ns() const {
-    std::int64_t sum = 0;
-    for (const auto& thread : std::filesystem::directory_iterator{path("task")})
-      sum += agent::read_number(thread.path().string() + "/schedstat").value_or(0);
-    return sum;
+    clockid_t clock{};
+    timespec time{};
+    REQUIRE(clock_getcpuclockid(pid_, &clock) == 0);
+    REQUIRE(clock_gettime(clock, &time) == 0);
+    return time.tv_sec * 1'000'000'000 + time.tv_nsec;
   }
 
  private:
   std::string path(const char* name) const { return "/proc/" + std::to_string(pid_) + "/" + name; }
   pid_t pid_;
-  mutable std::string status_;
 };
 
 struct ProcessBench {
@@ -140,7 +144,10 @@ TEST_CASE("agent process: 50 VMs: at most 10 MB and 1 % of a core") {
   const auto seconds = 10;
   const auto before = process.cpu_ns();
   redis_tests::run_for(bench.loop, Duration{seconds * 1'000});
-  const auto per_mille = (process.cpu_ns() - before) / seconds / 1'000'000;
+  const auto used_ns = process.cpu_ns() - before;
+  REQUIRE(used_ns > 0);
+  REQUIRE(process.anonymous_kib() > 0);
+  const auto per_mille = used_ns / seconds / 1'000'000;
   MESSAGE("RssAnon " << process.anonymous_kib() << " KiB, CPU " << per_mille
                      << " per mille of a core");
   if (sanitized()) return;
