@@ -231,9 +231,9 @@ bool MemoryManager::may_grow_again(const Guest& guest, Kib danger) const {
   return headroom_of(host_) >= danger + *guest.growth * kSecondsToReact + room_to_run;
 }
 
-// Linux would kill the largest VM. So the VMs that take the last memory wait until others have
-// left. A VM runs on if all that it can still take fits, because only a running VM can migrate.
-// The others go on one by one, if there is room for their growth.
+// Pauses the VMs that take the last memory, because Linux would kill the largest VM. They wait
+// until the controller has moved some VM away. A VM runs on if all that it can still take fits. The
+// others go on one by one, if there is room for their growth.
 void MemoryManager::prevent_kill(Kib fall, MemoryActions& out) {
   fall = std::max(fall, sum([](const Guest& one) { return one.balloon.deflation(); }));
   Kib low = host_.total / 50;

@@ -11,7 +11,13 @@ struct HostMemory {
 };
 
 struct MemoryAction {
-  enum class Kind { set_size, set_period, pause, resume };
+  enum class Kind {
+    set_size,
+    set_period,
+    pause,
+    resume,
+    end_pause  ///< somebody else has resumed the VM; refused if it does not run
+  };
   Kind kind;
   VmId vm;
   Kib size{};

@@ -169,7 +169,15 @@ ROW(memory_stays_short,
     "is short of memory, and no VM can leave now; stop a VM, or see nemuri explain {about}"),
 ROW(memory_exhausted,
     "has run out of memory; its agent has paused the VMs that grow, so that Linux kills none; they "
-    "go on when others have left or stopped"),
+    "go on when VMs have left or stopped; if none can leave, stop one, or see nemuri explain {about}"),
+ROW(paused_for_memory,
+    "nemuri has paused it, because {about} has run out of memory; it continues when there is room, "
+    "or when it has moved to another host"),
+ROW(arrived_paused,
+    "nemuri has paused it on another host for lack of memory, and resumes it here as soon as no other "
+    "host can have a copy"),
+ROW(not_unpaused, "nemuri could not resume it, and tries again: {detail}"),
+ROW(runs_after_pause, "runs again after nemuri's pause"),
 ROW(guest_memory, "has {0k} of {1k}, needs {2k}, and keeps at least {3k}"),
 ROW(memory_spread, "leaves {about}, so that the guests there get all their memory back"),
 ROW(awaits_balloons, "waits until guests have given up enough memory for its move to {about}"),

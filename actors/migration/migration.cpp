@@ -71,9 +71,9 @@ void Migration::record(const ActFailed& event, Context& context) {
 // If somebody pauses a VM during its migration, libvirt lets it run again at the end. So abort the
 // migration, and later pause the VM again wherever it is.
 void Migration::record(const EventReceived& event, Context& context) {
-  const bool was_paused = evidence_.source.paused;
+  const bool was_paused = is_paused_by_owner();
   evidence_.record(context.now, event, is<phase::Restarting>());
-  if (evidence_.source.paused && !was_paused) abort("its owner paused it", context);
+  if (is_paused_by_owner() && !was_paused) abort("its owner paused it", context);
   const auto from = [&](End end, DomainEvent what) {
     return event.end == end && event.domain_event == what;
   };
@@ -96,7 +96,7 @@ void Migration::record(const Polled& event, Context& context) {
   const bool rests = call_ != Call::running && runs_here(source()) && !event.job;
   if (source_rests_ < 2) source_rests_ = rests ? source_rests_ + 1 : 0;
   // Do not wait for the target's answer, which may never come.
-  if (evidence_.source.paused && !event.job && source() == DomainState::running_canceled)
+  if (is_paused_by_owner() && !event.job && source() == DomainState::running_canceled)
     context.ask(MigrationEffect::suspend_source);
 }
 
@@ -203,6 +203,10 @@ Duration Migration::time_left(Instant now) const {
   if (copy && copy->stalls()) return std::max(age, plan_.takes);
   const auto measured = copy ? copy->time_left() : std::nullopt;
   return measured.value_or(std::chrono::abs(plan_.takes - age));
+}
+
+bool Migration::is_paused_by_owner() const {
+  return evidence_.source.paused && plan_.method.paused != true;
 }
 
 bool Migration::broken() const {

@@ -179,6 +179,7 @@ class Migration {
   void record(const auto&, Context&) {}  // the answers that only one phase waits for
   void reconcile(Context& context);
   void poll(Context& context);
+  bool is_paused_by_owner() const;
   void poll_soon(const Context& context);
   void forget_poll() { evidence_.source.state = evidence_.target.state = std::nullopt; }
   void abort(std::string cause, Context& context);

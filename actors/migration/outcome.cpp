@@ -102,7 +102,8 @@ void Migration::wait_for(const HostId& third, Context& context) {
 void Migration::found_duplicate(Context& context) {
   context.polled = true;
   if (is<phase::Duplicate>()) return;
-  if (evidence_.switched() || evidence_.started_on || !evidence_.may_be_ours_on_target())
+  const bool may_be_ours = evidence_.may_be_ours_on_target() || plan_.method.paused == true;
+  if (evidence_.switched() || evidence_.started_on || !may_be_ours)
     return taken(plan_.target, context);
   enter(phase::Duplicate{}, {.code = Code::runs_twice, .about = plan_.source.text}, context);
 }
@@ -180,7 +181,7 @@ bool Migration::remains_too_long(const Context& context) const {
 }
 
 void Migration::arrive(Context& context) {
-  if (evidence_.source.paused && !is<phase::Duplicate>() && evidence_.may_be_ours_on_target())
+  if (is_paused_by_owner() && !is<phase::Duplicate>() && evidence_.may_be_ours_on_target())
     context.ask(MigrationEffect::suspend_target);
   phase_ = phase::Finished{.result = Phase::complete, .at = context.now};
   Reason why = arrival();

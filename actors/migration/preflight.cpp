@@ -31,6 +31,7 @@ constexpr Kib kUsualHugePage{2'048};
 constexpr reactor::Duration kClocksApart{1'000};
 
 bool precopy_is_safe(const Move& move) {
+  if (move.is_paused) return true;  // the fault is in how QEMU tracks the writes of a guest
   const ports::HostCapabilities* source = move.source.capabilities;
   return move.vm.virt != "qemu" || !source || source->qemu_version >= kEmulatedPrecopy;
 }

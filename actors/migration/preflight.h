@@ -80,6 +80,7 @@ struct Move {
   const ports::GuestCpu* cpu = nullptr;    ///< the VM's CPU model
   const ports::CpuVerdict* fit = nullptr;  ///< whether the target has this CPU
   ports::MigrationMode mode = ports::MigrationMode::automatic;
+  bool is_paused = false;              ///< its agent has paused the VM
   std::vector<std::string> allowed{};  ///< VmRule::allow of the VM's rules
   bool by_manager = false;  ///< another manager migrates the VM, and prepares the target for it
 };

@@ -8,15 +8,16 @@ namespace actors {
 namespace {
 
 /// One VM of each group that may move: the smallest that frees `excess`, or else the largest, comes
-/// first. A guest that runs short comes last, because it gets no memory during its move.
+/// first. A guest that runs short comes last, because it gets no memory during its move. A
+/// paused VM comes after that, because it can continue as soon as another VM has left.
 VmViews by_fit(ClusterView& cluster, const HostView& host, Kib excess) {
   VmViews out = cluster.vms_on(host);
   std::erase_if(out, [&](VmView* vm) {
     return !std::ranges::all_of(cluster.group_of(*vm), &VmView::movable);
   });
   std::ranges::stable_sort(out, {}, [&](const VmView* vm) {
-    return std::tuple{runs_short(cluster.pool(), vm->id), vm->memory < excess,
-                      std::abs((vm->memory - excess).count), vm->cpu.now};
+    return std::tuple{waits_for_memory(*vm->vm), runs_short(cluster.pool(), vm->id),
+                      vm->memory < excess, std::abs((vm->memory - excess).count), vm->cpu.now};
   });
   return out;
 }

@@ -32,8 +32,8 @@ Change about_host(const std::string& host, Reason why) {
 // A VM is `unmanaged` while it runs on two hosts, or somebody's migration of it is broken. Returns
 // true if the VM leaves this state, or stays in it for a new reason that ends such an alert.
 bool old_cause_is_gone(const Change& change) {
-  constexpr std::array kOthers{excluded,        foreign_job_running, paused_by_owner,
-                               broken_by_owner, unmovable,           no_host_can_take};
+  constexpr std::array kOthers{excluded,  foreign_job_running, paused_by_owner,   broken_by_owner,
+                               unmovable, no_host_can_take,    paused_for_memory, arrived_paused};
   const auto unmanaged = name_of(VmState::unmanaged);
   return change.from == unmanaged &&
          (change.to != unmanaged || std::ranges::count(kOthers, change.reason.code) > 0);

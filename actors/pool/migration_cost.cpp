@@ -114,6 +114,7 @@ bool sharing_pays(const Transfer& transfer, Mcores cpu, Mcores lack, std::int64_
 ports::MigrationMethod method_for(const Pool& pool, const VmId& vm, const Host& target,
                                   MigrationMode mode) {
   ports::MigrationMethod out{mode};
+  if (waits_for_memory(pool.vms.at(vm))) out.paused = true;
   const Transfer transfer = transfer_of(pool, vm, &target);
   if (!transfer.is_tuned) return out;
   if (mode == MigrationMode::precopy)

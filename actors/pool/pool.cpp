@@ -288,6 +288,7 @@ Load Pool::need_of(const VmId& id) const {
 
 ports::MigrationMode Pool::mode_of(const VmId& id) const {
   const Vm& vm = vms.at(id);
+  if (waits_for_memory(vm)) return ports::MigrationMode::precopy;  // libvirt refuses a postcopy
   const auto home = settings.manager ? hosts.find(vm.actor.host()) : hosts.end();
   return rules.mode_of(id, labels_of(vm),
                        home == hosts.end() ? usual_mode(settings, std::nullopt)
@@ -373,6 +374,7 @@ std::optional<preflight::Move> Pool::move_to(const Host& target, const VmId& id)
       .cpu = cpu == cpus.end() ? nullptr : &cpu->second,
       .fit = requirements.cpu ? target.capabilities.fit(*requirements.cpu) : nullptr,
       .mode = mode_of(id),
+      .is_paused = waits_for_memory(vms.at(id)),
       .allowed = rules.allowed_for(id),
       .by_manager = settings.manager.has_value()};
 }

@@ -204,7 +204,8 @@ struct Vm {
   ports::Attachments attachments;         ///< as its host's agent reports
   std::optional<std::string> last_error;  ///< why its last migration failed; none: it did not fail
   bool listed = false;                    ///< an agent has listed it, so `unmovable` is known
-  /// What a person or a tool is doing with the VM. nemuri does not move the VM meanwhile.
+  /// What a person, a tool or an agent is doing with the VM. nemuri does not move the VM
+  /// meanwhile, unless it waits_for_memory().
   std::optional<ReasonCode> manual_action;
   std::optional<ports::VmRequirements> requirements;  ///< what its definition needs from a host
   HostId alternative;        ///< another host that can run it; if that host changes, check again
@@ -281,6 +282,10 @@ bool is_excluded(const Settings& settings, const VmId& id, const Vm& vm);
 bool has_label(const Vm& vm, std::string_view label);
 /// True if a start or a migration allocates all memory of the VM.
 bool fills_memory(const Vm& vm);
+/// True if the agent of the VM's host has paused it, because the host has run out of memory.
+inline bool waits_for_memory(const Vm& vm) {
+  return vm.manual_action == ReasonCode::paused_for_memory;
+}
 
 inline std::uint64_t hash_of(const HostId& host) {
   std::uint64_t out = 0;

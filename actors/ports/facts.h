@@ -333,12 +333,21 @@ struct DomainStatus {
   std::string name{};  ///< this field and those below are empty or 0 if the domain is absent
   std::int32_t vcpus = 0;
   Kib max_memory{};
+  /// The host whose agent has paused the VM for lack of memory (design.md §13). This is still set
+  /// for a moment when the VM runs again.
+  std::optional<HostId> paused_on{};
   static void fields(auto& archive, auto& self) {
     archive("vm", self.vm)("domain_id", self.domain_id)("state", self.state);
     archive("shutoff", self.shutoff)("has_memory", self.has_memory)("job", self.job);
     archive("name", self.name)("vcpus", self.vcpus)("max_memory_kib", self.max_memory);
+    archive("paused_on", self.paused_on);
   }
 };
+
+/// True if the VM is paused because this host, where it still is, has run out of memory.
+inline bool waits_for_memory(const DomainStatus& status, const HostId& host) {
+  return status.state == DomainState::paused && status.paused_on == host;
+}
 
 /// Guesses `saved` if the reason is unknown and libvirt has saved memory of the VM. libvirtd
 /// forgets the reason at a restart. The guess is no proof that the memory is up to date.

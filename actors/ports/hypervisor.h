@@ -28,11 +28,12 @@ enum class DomainAct {
   discard,         ///< destroys any copy of a VM, even a complete one
   undefine,      ///< removes a definition and its saved memory; refused if it runs or has snapshots
   set_downtime,  ///< sets the longest pause with which its running precopy may end; on the source
+  unpause,       ///< resumes a VM, but only if the agent of another host has paused it
 };
 constexpr auto names(DomainAct) {
-  return std::array{"suspend"sv,     "start"sv,          "destroy"sv,     "abort"sv,
-                    "switch_over"sv, "pause_postcopy"sv, "shut_down"sv,   "switch_off"sv,
-                    "discard"sv,     "undefine"sv,       "set_downtime"sv};
+  return std::array{"suspend"sv,     "start"sv,          "destroy"sv,      "abort"sv,
+                    "switch_over"sv, "pause_postcopy"sv, "shut_down"sv,    "switch_off"sv,
+                    "discard"sv,     "undefine"sv,       "set_downtime"sv, "unpause"sv};
 }
 constexpr bool stops(DomainAct act) {
   return act == DomainAct::shut_down || act == DomainAct::switch_off;

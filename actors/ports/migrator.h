@@ -39,9 +39,13 @@ struct MigrationMethod {
   /// Auto-converge: if passes leave over half of what they have sent, QEMU takes this share of the
   /// guest's CPU, and then more. 0: it never does.
   std::int64_t throttle_pct = 0;
+  /// True: the source's agent has paused the VM, and it arrives paused. The migration is refused if
+  /// the VM runs again by then. None: the VM runs.
+  std::optional<bool> paused{};
   friend bool operator==(const MigrationMethod&, const MigrationMethod&) = default;
   static void fields(auto& archive, auto& self) {
     archive("mode", self.mode)("streams", self.streams)("throttle_pct", self.throttle_pct);
+    archive("paused", self.paused);
   }
 };
 

@@ -1,5 +1,6 @@
 #include "actors/reconciler/discovery.h"
 
+#include "actors/pool/migration_facts.h"
 #include "actors/pool/start_checks.h"
 
 namespace actors {
@@ -99,15 +100,51 @@ void Discovery::at_home(const Host& host, const ports::DomainStatus& status) {
   Vm& vm = pool_.vms[status.vm];
   std::tie(vm.name, vm.vcpus, vm.max_memory) =
       std::tie(status.name, status.vcpus, status.max_memory);
+  const bool waited = waits_for_memory(vm) || vm.manual_action == arrived_paused;
+  const bool has_foreign_mark = status.paused_on && status.paused_on != host.name();
   vm.manual_action.reset();
-  if (!executes(status.state)) vm.manual_action = paused_by_owner;
+  if (!executes(status.state))
+    vm.manual_action = has_foreign_mark ? arrived_paused : paused_by_owner;
+  if (waits_for_memory(status, host.name())) vm.manual_action = paused_for_memory;
   if (status.job == ports::Job::other) vm.manual_action = foreign_job_running;
+  if (has_foreign_mark)
+    to_resume_.try_emplace(status.vm, context_.now);
+  else
+    to_resume_.erase(status.vm);
   const bool moved = status.state == DomainState::running_migrated || entry(status.vm).operation;
   Placed placed{host.name(), host.terms.stay, moved};
   if (holds_ && holds_->contains(status.vm))
     placed.held_until = holds_->extract(status.vm).mapped();
   vms_.tell(status.vm, placed);
+  if (!waited && waits_for_memory(vm))
+    context_.report(status.vm, host.name(), {.code = paused_for_memory, .about = host.name().text});
+  if (waited && executes(status.state)) context_.report(status.vm, host.name(), {runs_after_pause});
   inspector_.judge(status.vm);
+}
+
+// libvirt leaves a paused VM paused on its target. The mark in the domain is the only state, so
+// this also works after a restart of the controller, and after a migration by hand. A copy that is
+// left on the source could be resumed by its agent, so the VM waits until there is none.
+void Discovery::resume_arrivals() {
+  constexpr Duration kAgain{5'000};
+  std::erase_if(to_resume_, [this](const auto& one) { return !entry(one.first).runs(); });
+  if (guard_.why_not_leading() || !guard_.seen_all()) return;
+  for (auto& [id, due] : to_resume_) {
+    const VmEntry& vm = entry(id);
+    const bool is_alone_at_home = is_settled(vm) && !vm.is_followed() && !vm.is_inherited();
+    if (context_.now < due || !is_alone_at_home || only_watches(pool_, id)) continue;
+    due = context_.now + kAgain;
+    context_.ask(effect::Act{{vm.home, id, ports::DomainAct::unpause}});
+  }
+}
+
+void Discovery::take(const input::ActDone& event) {
+  if (event.act != ports::DomainAct::unpause || !pool_.vms.contains(event.vm)) return;
+  context_.ask(effect::ReadStatus{event.host, event.vm});
+  if (!event.failure) return;
+  const Reason why{.code = not_unpaused, .detail = event.failure->detail};
+  const auto last_error = std::exchange(pool_.vms.at(event.vm).last_error, to_text(why));
+  if (last_error != to_text(why)) context_.report(event.vm, event.host, why);
 }
 
 void Discovery::gone(Host& host, const ports::DomainStatus& status) {

@@ -3,7 +3,7 @@
 //
 // nemuri only watches the migrations of other people. It never repairs one: it would know source
 // and target only from what hosts report, and a host may lie. It also never undoes a pause, a save,
-// a stop or a start.
+// a stop or a start. It only resumes a VM that an agent has paused, when that VM has migrated.
 #pragma once
 
 #include "actors/reconciler/migrations.h"
@@ -26,14 +26,17 @@ class Discovery {
   void take(const input::Connected& event);
   void take(const input::DomainEvent& event);
   void take(const input::StatusRead& event);
+  void take(const input::ActDone& event);
   void forget_copies_if_dead(const HostId& id);
   /// Asks the host for its watched VMs when that is due. Call it for each host in the work queue.
   void poll(Host& host, bool tick);
   /// Follows, closes or drops the saved migrations that this controller does not follow.
   void review_operations();
+  /// Resumes the VMs that an agent has paused, and that have left its host. Call it in each tick.
+  void resume_arrivals();
 
   static void fields(auto& archive, auto& self) {
-    archive("reported", self.reported_)("holds", self.holds_);
+    archive("reported", self.reported_)("holds", self.holds_)("to_resume", self.to_resume_);
   }
 
  private:
@@ -58,6 +61,7 @@ class Discovery {
   Migrations& migrations_;
   std::map<VmId, std::map<HostId, ReasonCode>> reported_;  ///< only prevents repeated lines
   std::optional<input::Holds> holds_;                      ///< of the last controller
+  std::map<VmId, reactor::Instant> to_resume_;             ///< with the time of the next attempt
 };
 
 }  // namespace actors

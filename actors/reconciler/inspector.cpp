@@ -188,7 +188,10 @@ std::optional<Reason> Inspector::why_unmovable(const VmId& id, Vm& vm) {
   if (auto why = find_label_fault(id, vm)) return why;
   if (is_excluded(pool_.settings, id, vm)) return Reason{.code = excluded};
   if (!vm.listed) return Reason{.code = not_in_samples, .about = vm.actor.host().text};
-  if (vm.manual_action) return Reason{.code = *vm.manual_action};
+  // Another manager may choose postcopy, and does not know that the VM must be resumed.
+  if (waits_for_memory(vm) && pool_.settings.manager)
+    return Reason{.code = paused_for_memory, .about = vm.actor.host().text};
+  if (vm.manual_action && !waits_for_memory(vm)) return Reason{.code = *vm.manual_action};
   if (vm.unmovable) return Reason{.code = unmovable, .detail = *vm.unmovable};
   if (!vm.requirements) return Reason{.code = not_ready};  // its labels may forbid a move
   vm.alternative = before;

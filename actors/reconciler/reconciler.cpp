@@ -98,6 +98,7 @@ void Reconciler::reconcile(bool changed) {
     alerts_.watch_reboot(context_.now, context_.pool.reboot);
     cloud_.tick();
     migrations_.tick();
+    discovery_.resume_arrivals();
     restorer_.tick();
     inspector_.tick();
     vms_.tick();

@@ -40,8 +40,9 @@ void Reservations::update() {
 Kib Reservations::reclaimable(const Host& host, const VmId& id, Vm& vm) const {
   if (!pool_.settings.reclaim || pool_.settings.dry_run) return {};
   const ports::GuestMemory guest = host.load.guest(id);
-  const bool may_be_silent =
-      pool_.is_migrating(id) || vm.manual_action == ReasonCode::paused_by_owner;
+  const bool may_be_silent = pool_.is_migrating(id) ||
+                             vm.manual_action == ReasonCode::paused_by_owner ||
+                             waits_for_memory(vm) || vm.manual_action == ReasonCode::arrived_paused;
   if (guest.need > Kib{} || !vm.need_at || may_be_silent) vm.need_at = context_.now;
   if (context_.now >= *vm.need_at + kNeedExpires) {
     vm.need_since.reset();

@@ -40,8 +40,12 @@ class Explainer {
       say(cost.clears_at ? "now" : "cost", cost);
     if (const auto next = host.actor.profile().next_cycle_at; next && !host.use.residents.empty())
       say("now", Reason{.code = ReasonCode::cycles_spent, .values = {(*next - now_).count()}});
-    for (const VmId& vm : host.use.residents)
+    for (const VmId& vm : host.use.residents) {
+      if (waits_for_memory(pool_.vms.at(vm)))
+        say(pool_.name_of_vm(vm),
+            Reason{.code = ReasonCode::paused_for_memory, .about = host.name().text});
       say(pool_.name_of_vm(vm), why_stays(vm));
+    }
     for (const VmId& vm : host.watched())
       if (const Copy& part = pool_.inventory.at(vm).on(host.name()); part.alone_since)
         say(part.name, "only an incomplete copy; see nemuri status");
@@ -54,6 +58,8 @@ class Explainer {
       say("now", to_text(for_vm(pool_.migration_of(id)->reason(), vm.name, id)));
       return whole(vm.name, name_of(actor.state()), actor.since());
     }
+    if (waits_for_memory(vm))
+      say("paused", Reason{.code = ReasonCode::paused_for_memory, .about = actor.host().text});
     if (const auto ends = ends_of(pool_.inventory.at(id)))
       say("now", "somebody migrates it from " + ends->source.text + " to " + ends->target.text);
     else if (const auto why = why_fixed(now_, pool_, id))

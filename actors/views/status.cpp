@@ -136,6 +136,8 @@ std::optional<Wait> vm_waits(Instant now, const Reconciler& reconciler, const Vm
   const auto target = pool.hosts.find(vm.actor.target());
   if (target != pool.hosts.end() && target->second.actor.state() != HostState::awake)
     return wait_of(now, {.code = ReasonCode::awaits_host, .about = target->first.text});
+  if (waits_for_memory(vm))
+    return wait_of(now, {.code = ReasonCode::paused_for_memory, .about = here});
   if (const auto reason = why_held(now, pool, id)) return wait_of(now, *reason);
   if (host.in_maintenance() && vm.last_error) return Wait{*vm.last_error};
   return std::nullopt;

@@ -13,6 +13,7 @@
 #include "actors/base/text.h"
 #include "drivers/libvirt/mapping.h"
 #include "drivers/libvirt/snapshot_calls.h"
+#include "drivers/pause_mark.h"
 #include "drivers/xml/capabilities_xml.h"
 #include "drivers/xml/edits.h"
 
@@ -90,6 +91,12 @@ std::optional<DomainState> state_of(virDomainPtr domain) {
   return to_state(state, reason);
 }
 
+// Saves a call for most domains. A VM that somebody has resumed by hand still has its mark.
+bool may_have_pause_mark(int state, int reason) {
+  return (state == VIR_DOMAIN_PAUSED && reason == VIR_DOMAIN_PAUSED_USER) ||
+         (state == VIR_DOMAIN_RUNNING && reason == VIR_DOMAIN_RUNNING_UNPAUSED);
+}
+
 std::optional<DomainStatus> read_once(virDomainPtr domain) {
   int state = 0;
   int reason = 0;
@@ -110,6 +117,7 @@ std::optional<DomainStatus> read_once(virDomainPtr domain) {
     out.domain_id = id == std::numeric_limits<unsigned>::max() ? 0 : id;  // max: it has just ended
     const bool migrates = is_part(out.state) && out.state != DomainState::paused_migrating;
     out.job = migrates ? Job::migration : job_of(domain);
+    if (may_have_pause_mark(state, reason)) out.paused_on = pause_mark::read(domain);
   }
   return out;
 }
@@ -223,6 +231,7 @@ Result<Description> describe(const Conn& conn, const VmId& vm) {
 std::string_view doing(DomainAct act) {
   switch (act) {
     case DomainAct::suspend: return "suspending";
+    case DomainAct::unpause: return "resuming";
     case DomainAct::start: return "starting";
     case DomainAct::discard:
     case DomainAct::destroy: return "destroying";
@@ -302,6 +311,8 @@ std::string why_not(virDomainPtr domain, const ActCall& wanted) {
     return "it does not migrate";  // QEMU would keep the value for the next migration
   if (act == DomainAct::pause_postcopy && job_is_about_to_end(domain))
     return "the migration is about to end, and could not be resumed";
+  if (act == DomainAct::unpause && pause_mark::read(domain).value_or(wanted.host) == wanted.host)
+    return "no other host has paused the VM";
   if (act == DomainAct::start && virDomainHasManagedSaveImage(domain, 0) != 0)
     return "libvirt may have saved memory of the VM";
   if (act == DomainAct::undefine && virDomainIsActive(domain) != 0) return "the VM runs there";
@@ -328,6 +339,7 @@ std::string why_not(virDomainPtr domain, const ActCall& wanted) {
 int call(virDomainPtr domain, const ActCall& wanted, bool paused) {
   switch (wanted.act) {
     case DomainAct::suspend: return virDomainSuspend(domain);
+    case DomainAct::unpause: return pause_mark::resume_and_remove(domain);
     case DomainAct::start: return boot(domain);
     case DomainAct::shut_down: return virDomainShutdown(domain);
     case DomainAct::switch_off:

@@ -92,14 +92,17 @@ bool stays_at_source(const Conn& conn, const actors::VmId& vm) {
 }
 
 // Says why the VM must not migrate now, for example that it is paused. We check this right before
-// the migration, because libvirt would resume a paused VM on the target.
-std::optional<std::string_view> somebody_at_work(const Conn& conn, const actors::VmId& vm) {
-  const auto look = look_up(conn, vm);
+// the migration, because the VM's state may have changed since the plan.
+std::optional<std::string_view> somebody_at_work(const Conn& conn, const MigrateCall& call) {
+  const auto look = look_up(conn, call.vm);
   if (!look.ok()) return std::nullopt;
-  if (look.value().state == DomainState::paused) return "it is paused";
+  if (call.method.paused == true && !waits_for_memory(look.value(), call.source))
+    return "it no longer waits for memory";
+  if (call.method.paused != true && look.value().state == DomainState::paused)
+    return "it is paused";
   if (look.value().job == Job::migration) return kMigrates;
   if (look.value().job == Job::other) return "somebody saves, copies or backs it up";
-  const Domain domain{conn, vm};
+  const Domain domain{conn, call.vm};
   if (virDomainListAllCheckpoints(domain.get(), nullptr, 0) > 0)
     return "it has a new checkpoint";  // libvirt would drop it, but refuses a new snapshot itself
   if (virDomainHasManagedSaveImage(domain.get(), 0) == 1)
@@ -163,8 +166,7 @@ MigrateEnd migrate(const std::string& source_uri, Owner owner, const MigrateCall
                    tried, last_fault(), "nothing was begun: look where the VM is"),
             {}};
   if (kind == MigrateKind::whole)
-    if (const auto why = somebody_at_work(conn.value(), call.vm))
-      return {left_alone(tried, *why), {}};
+    if (const auto why = somebody_at_work(conn.value(), call)) return {left_alone(tried, *why), {}};
   Params params;
   fill(params, call);
   const unsigned flags = flags_of(call, kind, domain.get());

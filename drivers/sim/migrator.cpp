@@ -146,6 +146,7 @@ void Migrator::accepted(Move& move) {
   if (!move.paused && !executes(world_.domain(move.source, move.vm)->state))
     return paused_meanwhile(move);
   world_.appear(move.target, move.vm, DomainState::paused_migrating);
+  world_.copy_pause_mark(move.vm, move.source, move.target);
   world_.announce(move.target, move.vm, DomainEvent::arriving);
   if (move.postcopy) return stop_source(move);
   slow_source(move, kCopyLossPct * link_.page_faults_pct / 100);

@@ -48,13 +48,14 @@ void Migrator::stop(Move& move) {
   move.serial = ++serial_;
 }
 
-// The VM continues on its source, unless its owner paused it there. The incomplete copy is removed.
+// The VM continues on its source, unless it was paused there. The incomplete copy is removed.
 void Migrator::give_up(Move& move, const std::string& why) {
   stop(move);
   DomainState state = world_.domain(move.source, move.vm)->state;
   if (state == DomainState::paused_migrating)
-    state = world_.vms()[move.vm].wish == Wish::paused ? DomainState::paused
-                                                       : DomainState::running_canceled;
+    state = move.paused || world_.vms()[move.vm].wish == Wish::paused
+                ? DomainState::paused
+                : DomainState::running_canceled;
   world_.set_state(move.source, move.vm, state, false);
   target_gave_up(move);
   finish(move, Error{Errc::outcome_unknown, why});

@@ -71,7 +71,8 @@ void SimAgent::send_sample() {
   for (const VmSample& vm : sample.vms)
     sample.use.memory += vm.use.memory;
   sample.use.memory = std::max(sample.use.memory, breath(seq_));
-  if (std::ranges::any_of(host.domains, &Domain::waits_for_memory))
+  if (std::ranges::any_of(host.domains,
+                          [this](const Domain& one) { return one.paused_on == host_; }))
     sample.pressure = actors::ports::MemoryPressure::exhausted;
   // The real agent notices as often that a VM of its autostart list was undefined.
   const auto is_gone = [this](std::size_t vm) {
@@ -167,7 +168,7 @@ void SimAgent::manage_memory(const Host& host) {
     available -= counter.memory = shared_.world.resident(counter.vm);
     const auto& guest = guests.emplace_back(actors::agent::GuestReading{
         counter.id, vm.model.memory, vm.memory.shown(), counter.memory,
-        reports ? vm.memory.usable() : std::nullopt, kInterval, domain.waits_for_memory});
+        reports ? vm.memory.usable() : std::nullopt, kInterval, domain.paused_on == host_});
     manages_memory_ |= guest.actual < guest.size || guest.paused_by_agent;
     if (!manages_memory_) counter.guest = {guest.size - guest.usable.value_or(guest.size)};
   }

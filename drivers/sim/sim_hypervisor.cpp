@@ -39,9 +39,12 @@ Error not_found(const VmId& vm) {
 }
 
 // Returns why the VM must not be migrated now. The real driver checks this before it calls libvirt.
-std::optional<std::string> somebody_at_work(const Domain* domain) {
+std::optional<std::string> somebody_at_work(const Domain* domain, std::size_t source,
+                                            const actors::ports::MigrationMethod& method) {
   if (!domain) return std::nullopt;
-  if (domain->state == actors::ports::DomainState::paused) return "it is paused";
+  if (method.paused == true && domain->paused_on != source) return "it no longer waits for memory";
+  if (method.paused != true && domain->state == actors::ports::DomainState::paused)
+    return "it is paused";
   if (domain->job) return "you or another program migrates it";
   if (domain->busy) return "somebody saves, copies or backs it up";
   return std::nullopt;
@@ -335,7 +338,7 @@ void SimHypervisor::migrate_now(const MigrateCall& call, const Done<Unit>& done)
     return done(Error{Errc::refused, "migrating " + world_.vms()[*vm].model.name + " from " +
                                          call.source.text +
                                          ": operation is not supported by this hypervisor"});
-  if (const auto why = somebody_at_work(world_.domain(*source, *vm)))
+  if (const auto why = somebody_at_work(world_.domain(*source, *vm), *source, call.method))
     return done(Error{Errc::refused, "migrating " + world_.vms()[*vm].model.name + ": " + *why});
   if (!world_.snapshots(*vm).empty())
     return done(Error{Errc::refused, "cannot migrate domain with snapshots"});
@@ -371,6 +374,7 @@ Result<Unit> SimHypervisor::do_act(std::size_t host, std::size_t vm,
                                    const actors::ports::ActCall& call) {
   switch (call.act) {
     case DomainAct::suspend: return suspend(host, vm);
+    case DomainAct::unpause: return unpause(host, vm);
     case DomainAct::start: return start(host, vm);
     case DomainAct::destroy:
     case DomainAct::discard: return destroy(host, vm, call.act);
@@ -391,6 +395,14 @@ Result<Unit> SimHypervisor::suspend(std::size_t host, std::size_t vm) {
     return Error{Errc::refused, "domain is not running"};
   world_.set_state(host, vm, actors::ports::DomainState::paused, false);
   world_.announce(host, vm, actors::ports::DomainEvent::suspended);
+  return Unit{};
+}
+
+Result<Unit> SimHypervisor::unpause(std::size_t host, std::size_t vm) {
+  const Domain* here = world_.domain(host, vm);
+  if (!here || here->job || here->paused_on.value_or(host) == host)
+    return Error{Errc::refused, "no other host has paused the VM"};
+  world_.pause_for_memory(host, vm, false);
   return Unit{};
 }
 

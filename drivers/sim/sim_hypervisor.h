@@ -84,6 +84,7 @@ class SimHypervisor final : public actors::ports::Hypervisor, private WorldListe
   reactor::Result<reactor::Unit> do_act(std::size_t host, std::size_t vm,
                                         const actors::ports::ActCall& call);
   reactor::Result<reactor::Unit> suspend(std::size_t host, std::size_t vm);
+  reactor::Result<reactor::Unit> unpause(std::size_t host, std::size_t vm);
   reactor::Result<reactor::Unit> start(std::size_t host, std::size_t vm);
   reactor::Result<reactor::Unit> destroy(std::size_t host, std::size_t vm,
                                          actors::ports::DomainAct act);

@@ -42,11 +42,11 @@ bool SimOperator::act(const ManualAction& deed) {
   const std::size_t vm = deed.vm;
   const auto host = deed.kind == ManualActionKind::destroy_remains ? remains(vm) : home(vm);
   if (!host || !reaches(*host) || world_.domain(*host, vm)->busy) return false;
-  // The agent resumes only the domain that it has paused. So the operator waits for that.
+  // The operator leaves a VM alone while nemuri has paused it.
   const bool copies_it = deed.kind == ManualActionKind::migrate ||
                          deed.kind == ManualActionKind::migrate_bare ||
                          deed.kind == ManualActionKind::save;
-  if (copies_it && world_.domain(*host, vm)->waits_for_memory) return false;
+  if (copies_it && world_.domain(*host, vm)->paused_on) return false;
   const Spot at{vm, *host};
   switch (deed.kind) {
     case ManualActionKind::migrate:
@@ -134,8 +134,7 @@ bool SimOperator::migrate(const ManualAction& deed, Spot at) {
 bool SimOperator::pause(Spot at) {
   const Domain& here = *world_.domain(at.host, at.vm);
   const bool moves = here.job;
-  if (!runs_here(here.state) || here.waits_for_memory || world_.vms()[at.vm].on.size() > 1)
-    return false;
+  if (!runs_here(here.state) || here.paused_on || world_.vms()[at.vm].on.size() > 1) return false;
   world_.wish(at.vm, Wish::paused);
   world_.set_state(at.host, at.vm, moves ? DomainState::paused_migrating : DomainState::paused,
                    moves);

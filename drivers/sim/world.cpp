@@ -160,6 +160,9 @@ actors::ports::DomainStatus World::look(std::size_t host, std::size_t vm) const 
   const bool known = defined != hosts_[host].defined.end();
   if (!here && !known) return {.vm = vms_[vm].id, .state = DomainState::absent};
   const VmModel& model = vms_[vm].model;
+  std::optional<HostId> paused_on;
+  if (here && here->paused_on && here->state == DomainState::paused)
+    paused_on = hosts_[*here->paused_on].model.plan.name;
   return {.vm = vms_[vm].id,
           .domain_id = here ? here->domain_id : 0,
           .state = here ? here->state : DomainState::shut_off,
@@ -169,7 +172,8 @@ actors::ports::DomainStatus World::look(std::size_t host, std::size_t vm) const 
                                       : Job::none,
           .name = model.name,
           .vcpus = static_cast<std::int32_t>(model.vcpus),
-          .max_memory = model.memory};
+          .max_memory = model.memory,
+          .paused_on = paused_on};
 }
 
 const Host& World::counted(std::size_t host) {
@@ -212,9 +216,9 @@ void World::share(Host& host) {
   const Ucores max = host.model.cores * kUcoresPerCore;
   host.used = own;
   for (Domain& domain : host.domains) {
-    domain.wants = executes(domain.state) || domain.waits_for_memory ? vms_[domain.vm].wants : 0;
+    domain.wants = executes(domain.state) || domain.paused_on ? vms_[domain.vm].wants : 0;
     domain.lacks_memory =
-        domain.waits_for_memory || (executes(domain.state) && vms_[domain.vm].memory.is_short());
+        domain.paused_on || (executes(domain.state) && vms_[domain.vm].memory.is_short());
     host.used += domain.rate = asks(domain);
   }
   if (host.used > max) host.used = own + squeeze(host, max - own);
@@ -289,7 +293,7 @@ void World::set_state(std::size_t host, std::size_t vm, DomainState state, bool 
   INVARIANT(here);
   here->state = state;
   here->job = job;
-  here->waits_for_memory &= !executes(state);
+  if (executes(state)) here->paused_on.reset();
   stir(vm);
   share(hosts_[host]);
   if (job || !runs_here(state)) return;

@@ -32,17 +32,17 @@ struct Domain {
   std::size_t vm = 0;
   std::int64_t domain_id = 0;  ///< as in actors::ports::DomainStatus
   actors::ports::DomainState state = actors::ports::DomainState::running;
-  bool job = false;               ///< this domain is the source or target of a migration
-  bool busy = false;              ///< a save, snapshot, backup or block job is active
-  std::int64_t slow_pct = 0;      ///< share of the wanted CPU that it loses by its migration
-  Ucores rate = 0;                ///< CPU that it gets now
-  Ucores wants = 0;               ///< Vm::wants, or 0 while the domain does not run
-  Ucores waits = 0;               ///< how much its vCPUs wait for a core now
-  std::int64_t cpu_ns = 0;        ///< CPU time of this domain; starts at 0 on a migration's target
-  std::int64_t wait_ns = 0;       ///< how long its vCPUs were ready, but had no core
-  Instant since{};                ///< when this domain began
-  bool lacks_memory = false;      ///< its guest has less than it needs, and does no work
-  bool waits_for_memory = false;  ///< the agent has paused it
+  bool job = false;           ///< this domain is the source or target of a migration
+  bool busy = false;          ///< a save, snapshot, backup or block job is active
+  std::int64_t slow_pct = 0;  ///< share of the wanted CPU that it loses by its migration
+  Ucores rate = 0;            ///< CPU that it gets now
+  Ucores wants = 0;           ///< Vm::wants, or 0 while the domain does not run
+  Ucores waits = 0;           ///< how much its vCPUs wait for a core now
+  std::int64_t cpu_ns = 0;    ///< CPU time of this domain; starts at 0 on a migration's target
+  std::int64_t wait_ns = 0;   ///< how long its vCPUs were ready, but had no core
+  Instant since{};            ///< when this domain began
+  bool lacks_memory = false;  ///< its guest has less than it needs, and does no work
+  std::optional<std::size_t> paused_on{};  ///< the host whose agent has paused it for memory
 };
 
 /// What libvirt keeps on a host's disk to start a VM there.
@@ -158,6 +158,8 @@ class World {
   // What libvirtd and QEMU do.
   void set_balloon(std::size_t vm, Kib size);
   void pause_for_memory(std::size_t host, std::size_t vm, bool paused);
+  /// The mark of an agent's pause migrates with the VM.
+  void copy_pause_mark(std::size_t vm, std::size_t source, std::size_t target);
   void appear(std::size_t host, std::size_t vm, actors::ports::DomainState state);
   /// Starts the VM on this host. A VM that was lost runs again.
   void begin(std::size_t host, std::size_t vm);

@@ -29,9 +29,13 @@ void World::set_balloon(std::size_t vm, Kib size) {
 void World::pause_for_memory(std::size_t host, std::size_t vm, bool paused) {
   using actors::ports::DomainEvent, actors::ports::DomainState;
   if (paused) ++totals_.sla.shortages;
-  find_domain(host, vm)->waits_for_memory = paused;
+  if (paused) find_domain(host, vm)->paused_on = host;
   set_state(host, vm, paused ? DomainState::paused : DomainState::running, false);
   announce(host, vm, paused ? DomainEvent::suspended : DomainEvent::resumed);
+}
+
+void World::copy_pause_mark(std::size_t vm, std::size_t source, std::size_t target) {
+  find_domain(target, vm)->paused_on = domain(source, vm)->paused_on;
 }
 
 // Guests run just before the agents look, so an agent's answer takes effect almost a second later.

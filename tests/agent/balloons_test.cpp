@@ -1,5 +1,6 @@
 #include "tools/agent/balloons.h"
 
+#include "drivers/pause_mark.h"
 #include "tests/agent/fake_kernel.h"
 #include "tests/vm_id.h"
 #include "tools/agent/host_reader.h"
@@ -24,4 +25,29 @@ TEST_CASE("balloons: khugepaged leaves their holes open, but a dry run changes n
   balloons.take(full, domains);
   CHECK(kernel.read(kFile).starts_with("0"));
   REQUIRE(running.until([&] { return balloons.is_idle(); }));
+}
+
+TEST_CASE("balloons: a pause leaves its mark in the running domain, until the VM runs again") {
+  using enum actors::agent::MemoryAction::Kind;
+  const drivers::Owned<virConnect> libvirt{virConnectOpen("test:///default"), virConnectClose};
+  const drivers::Owned<virDomain> domain{virDomainLookupByName(libvirt.get(), "test"),
+                                         virDomainFree};
+  REQUIRE(domain);
+  const auto change = [&](auto kind) {
+    return tools::agent::change_memory(libvirt.get(), {kind, drivers::id_of(domain.get())}, {"r5"})
+        .ok();
+  };
+  REQUIRE(change(pause));
+  CHECK(drivers::pause_mark::read(domain.get()) == actors::HostId{"r5"});
+  CHECK_FALSE(change(end_pause));
+  SUBCASE("by the agent") {
+    CHECK(change(resume));
+  }
+  SUBCASE("by hand") {
+    REQUIRE(virDomainResume(domain.get()) == 0);
+    CHECK(change(end_pause));
+  }
+  CHECK_FALSE(drivers::pause_mark::read(domain.get()));
+  CHECK(change(pause));  // the test driver refuses this for a paused domain
+  CHECK(change(resume));
 }

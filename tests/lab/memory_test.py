@@ -65,6 +65,24 @@ class Memory(PoolTest):
         until(lambda: "paused" not in self.virsh("h1", "list"), 60, "all VMs run again")
         self.verify()
 
+    def test_a_paused_vm_leaves_itself_if_no_other_can(self):
+        boot(self.lab, vm0="h1", vm1="h1", vm2="h1")
+        self.run_awake({**RESERVES, "exclude": ["vm0", "vm1"]})
+        self.controller.command("maintenance", "h2")
+        for vm in ("vm0", "vm1"):
+            self.lab("cache", vm)
+        self.lab.load("vm2", 20, 30, 620)
+        paused = self.wait(actor="vm", name="vm2", text="nemuri has paused it")
+        time.sleep(5)
+        self.assertIn("paused", self.virsh("h1", "domstate", "vm2"))
+        self.controller.command("maintenance", "--end", "h2")
+        arrived = self.wait(actor="vm", name="vm2", text="resumes it here", after=paused)
+        self.wait(actor="vm", name="vm2", text="runs again", after=arrived)
+        self.assertIn("running", self.virsh("h2", "domstate", "vm2"))
+        for options in ([], ["--inactive"]):
+            self.assertNotIn("paused", self.virsh("h2", "dumpxml", *options, "vm2"))
+        self.verify()
+
     def test_guests_are_squeezed_onto_one_host_until_one_needs_its_memory(self):
         boot(self.lab, vm0="h1", vm1="h1", vm2="h2")
         for vm in ("vm0", "vm1", "vm2"):

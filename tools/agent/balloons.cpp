@@ -7,6 +7,7 @@
 #include "drivers/libvirt_objects.h"
 #include "drivers/os/log.h"
 #include "drivers/os/private_files.h"
+#include "drivers/pause_mark.h"
 #include "tools/agent/files.h"
 #include "tools/agent/host_reader.h"
 
@@ -19,9 +20,22 @@ namespace {
 constexpr std::string_view kPausedMark = "paused-";
 constexpr const char* kMaxPtesNone = "/kernel/mm/transparent_hugepage/khugepaged/max_ptes_none";
 
-int call_libvirt(virDomainPtr domain, const MemoryAction& action) {
-  using enum MemoryAction::Kind;
+// The mark comes first, so that the controller finds it when it hears of the pause. Without it, the
+// pause still saves the VM.
+int pause_and_mark(virDomainPtr domain, const actors::HostId& host) {
+  drivers::pause_mark::write(domain, host);
+  if (virDomainSuspend(domain) == 0) return 0;
+  drivers::pause_mark::remove(domain);
+  return -1;
+}
+
+bool runs(virDomainPtr domain) {
   int state = 0;
+  return virDomainGetState(domain, &state, nullptr, 0) == 0 && state == VIR_DOMAIN_RUNNING;
+}
+
+int call_libvirt(virDomainPtr domain, const MemoryAction& action, const actors::HostId& host) {
+  using enum MemoryAction::Kind;
   switch (action.kind) {
     case set_size:
       return virDomainSetMemoryFlags(domain, static_cast<unsigned long>(action.size.count),
@@ -29,12 +43,11 @@ int call_libvirt(virDomainPtr domain, const MemoryAction& action) {
     case set_period:
       return virDomainSetMemoryStatsPeriod(domain, static_cast<int>(action.period.count() / 1'000),
                                            VIR_DOMAIN_AFFECT_LIVE);
-    case pause: return virDomainSuspend(domain);
+    case pause: return pause_and_mark(domain, host);
+    case end_pause: return runs(domain) ? drivers::pause_mark::remove(domain) : -1;
     case resume: break;
   }
-  return virDomainGetState(domain, &state, nullptr, 0) == 0 && state == VIR_DOMAIN_RUNNING
-             ? 0
-             : virDomainResume(domain);
+  return drivers::pause_mark::resume_and_remove(domain);
 }
 
 }  // namespace
@@ -55,12 +68,13 @@ bool allows_changes(virDomainPtr domain) {
   return type == VIR_DOMAIN_JOB_NONE || operation == VIR_DOMAIN_JOB_OPERATION_BACKUP;
 }
 
-reactor::Result<reactor::Unit> change_memory(virConnectPtr connection, const MemoryAction& action) {
+reactor::Result<reactor::Unit> change_memory(virConnectPtr connection, const MemoryAction& action,
+                                             const actors::HostId& host) {
   const drivers::Owned<virDomain> domain{
       virDomainLookupByUUIDString(connection, action.vm.text().c_str()), virDomainFree};
   if (domain && !allows_changes(domain.get()))
     return reactor::Error{reactor::Errc::refused, "it has a job"};
-  if (domain && call_libvirt(domain.get(), action) == 0) return reactor::Unit{};
+  if (domain && call_libvirt(domain.get(), action, host) == 0) return reactor::Unit{};
   return reactor::Error{reactor::Errc::refused, virGetLastErrorMessage()};
 }
 
@@ -81,8 +95,12 @@ void Balloons::take(const HostCounters& host, const DomainList& domains) {
   for (const actors::VmId& vm : std::set{paused_})
     if (std::ranges::count(domains, vm, &DomainCounters::vm) == 0) mark_paused(vm, false);
   std::vector<actors::agent::GuestReading> guests;
-  for (const DomainCounters& domain : domains)
-    guests.emplace_back(domain.guest).paused_by_agent = paused_.contains(domain.vm);
+  for (const DomainCounters& domain : domains) {
+    const bool is_marked = paused_.contains(domain.vm);
+    guests.emplace_back(domain.guest).paused_by_agent = is_marked;
+    if (is_marked && domain.runs && !busy_.contains({domain.vm, MemoryAction::Kind::pause}))
+      carry_out({{MemoryAction::Kind::end_pause, domain.vm}});
+  }
   carry_out(manager_.step(loop_.now(), {ram_, ram_ - host.memory, host.free_swap}, guests));
   if (!khugepaged_.empty() && manager_.had_a_plan() && manager_.has_balloons()) keep_holes_open();
 }
@@ -130,8 +148,8 @@ void Balloons::finish(const MemoryAction& action, const reactor::Result<reactor:
   busy_.erase({action.vm, action.kind});
   changed_(action.vm);
   if (action.kind == set_size && !result.ok()) manager_.refused(action.vm);
-  if ((action.kind == resume && result.ok()) || (action.kind == pause && !result.ok()))
-    mark_paused(action.vm, false);
+  const bool runs_again = (action.kind == resume || action.kind == end_pause) && result.ok();
+  if (runs_again || (action.kind == pause && !result.ok())) mark_paused(action.vm, false);
   if (action.kind == pause && result.ok())
     drivers::log::warn("paused VM {}, because this host has run out of memory", action.vm.text());
   if (action.kind == resume)

@@ -1,5 +1,6 @@
 // Carries out what the MemoryManager decides. A file in the state folder marks each VM that it has
-// paused, so that the next agent resumes it.
+// paused, so that the next agent resumes it. The controller sees such a pause by the mark in the
+// domain (drivers/pause_mark.h).
 #pragma once
 
 #include <set>
@@ -45,6 +46,7 @@ class Balloons {
 bool allows_changes(virDomainPtr domain);
 /// Changes only the running domain. Blocks. Errors: refused.
 reactor::Result<reactor::Unit> change_memory(virConnectPtr connection,
-                                             const actors::agent::MemoryAction& action);
+                                             const actors::agent::MemoryAction& action,
+                                             const actors::HostId& host);
 
 }  // namespace tools::agent

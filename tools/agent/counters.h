@@ -36,6 +36,7 @@ struct DomainCounters {
   actors::agent::GuestReading guest{};
   std::optional<ProcessCounters> process{};  ///< none: it was not found
   actors::ports::Io io{};
+  bool runs = false;  ///< it is not paused
 };
 
 /// Sorted by UUID.

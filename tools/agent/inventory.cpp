@@ -52,11 +52,12 @@ reactor::Result<DomainList> read_domains(virConnectPtr connection) {
       return reactor::Error{reactor::Errc::unreachable, "reading a domain"};
     const actors::VmId vm = drivers::id_of(domain.get());
     if (info.maxMem > 0 && info.state != VIR_DOMAIN_SHUTOFF)
-      list.push_back({vm,
-                      virDomainGetName(domain.get()),
-                      info.nrVirtCpu,
-                      has_migrated(domain.get()),
-                      {vm, kib(info.maxMem), kib(info.memory)}});
+      list.push_back({.vm = vm,
+                      .name = virDomainGetName(domain.get()),
+                      .vcpus = info.nrVirtCpu,
+                      .has_migrated = has_migrated(domain.get()),
+                      .guest = {vm, kib(info.maxMem), kib(info.memory)},
+                      .runs = info.state == VIR_DOMAIN_RUNNING});
   }
   std::ranges::sort(list, {}, &DomainCounters::vm);
   return list;

@@ -158,6 +158,7 @@ Result<std::string> read_waiting(virConnectPtr connection, const actors::VmId& v
 LocalLibvirt::LocalLibvirt(reactor::Loop& loop, const AgentSettings& settings)
     : loop_(loop),
       uri_(settings.libvirt),
+      host_(settings.host),
       prober_(settings),
       pause_(kFirstPause),
       domains_(loop),
@@ -209,8 +210,8 @@ void LocalLibvirt::probe(const Probe& probe, const Done<ProbeResult>& done) {
 
 void LocalLibvirt::change_memory(const actors::agent::MemoryAction& action,
                                  const Done<reactor::Unit>& done) {
-  const Call<reactor::Unit> call = [action](virConnectPtr connection) {
-    return agent::change_memory(connection, action);
+  const Call<reactor::Unit> call = [action, host = host_](virConnectPtr connection) {
+    return agent::change_memory(connection, action, host);
   };
   if (changes_.submit([this, call] { return answer(call); }, done)) return;
   loop_.post([done] { done(Error{Errc::busy, "too many changes are waiting"}); });

@@ -114,6 +114,7 @@ class LocalLibvirt {
 
   reactor::Loop& loop_;
   const std::string uri_;
+  const actors::HostId host_;
   Prober prober_;
   Freezes freezes_{prober_};
   std::mutex mutex_;

@@ -247,7 +247,7 @@ void InvariantChecker::check_vm(std::size_t vm) {
   if (running > 0 && known.wish == Wish::off)
     broke("runs, though its owner ended it", known.model.name);
   const auto waits_for_memory = [&](std::size_t host) {
-    return world.domain(host, vm)->waits_for_memory;
+    return world.domain(host, vm)->paused_on.has_value();
   };
   const bool none_may = known.lost || std::ranges::any_of(known.on, waits_for_memory) ||
                         known.wish != Wish::runs || models_.migrator().migrating(vm);
