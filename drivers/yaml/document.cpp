@@ -127,21 +127,22 @@ std::string for_yaml_cpp(std::string_view text) {
   return out + (out.ends_with('\n') ? "#" : "\n#");
 }
 
-bool is_indented_by_tab(const std::string& text, int line_number) {
-  std::istringstream lines{text};
-  std::string line;
-  for (int i = 0; i <= line_number && std::getline(lines, line); ++i) {
-  }
-  return line.find('\t') < line.find_first_not_of(" \t");
-}
-
+// Names the usual causes, for which the message of yaml-cpp does not help.
 Problem explain(const YAML::Exception& fault, const std::string& text, const YAML::Mark& last) {
   const std::string invalid = "is not valid YAML: ";
   if (fault.msg == YAML::ErrorMsg::EOF_IN_SCALAR)
     return {last, invalid + "a quote after this place is never closed"};
-  if (is_indented_by_tab(text, fault.mark.line))
+  std::istringstream lines{text};
+  std::string line, advice;
+  for (int number = 1; number <= fault.mark.line + 1 && std::getline(lines, line); ++number) {
+    const bool has_no_break_space = line.substr(0, line.find('#')).find("\u00a0") != line.npos;
+    if (has_no_break_space)
+      advice = "; line " + std::to_string(number) + " has a no-break space, so type it again";
+  }
+  if (line.find('\t') < line.find_first_not_of(" \t"))
     return {fault.mark, invalid + "this line is indented by a tab; use spaces"};
-  return {fault.mark, invalid + fault.msg};
+  if (line.starts_with("```")) return {fault.mark, invalid + "remove this line of Markdown"};
+  return {fault.mark, invalid + fault.msg + advice};
 }
 
 // Gives `map` the keys that it lacks from `sources`, which is a map or a list of maps. The first

@@ -82,6 +82,13 @@ TEST_CASE("yaml: a stray comma is a fault, and no endless loop") {
   CHECK(faults_of("{" + kOneHost + "},\n") == "f:2:2: is not valid YAML: remove this comma");
 }
 
+TEST_CASE("yaml: what comes along when text is copied from a web page is named") {
+  CHECK(
+      faults_of("pool: p\ndry_run:\u00a0true\n\n" + kOneHost).find("line 2 has a no-break space") !=
+      std::string::npos);
+  CHECK(faults_of("```yaml\n" + kOneHost + "```\n").ends_with("remove this line of Markdown"));
+}
+
 TEST_CASE("yaml: merge keys: the map's own keys win, and then the first source") {
   const auto hosts = loaded(
                          "hosts:\n"
