@@ -10,9 +10,9 @@
 #include <optional>
 #include <sstream>
 
+#include "drivers/os/child.h"
 #include "drivers/os/log.h"
 #include "drivers/os/private_files.h"
-#include "drivers/redis/text.h"
 
 namespace drivers::redis {
 
@@ -24,70 +24,77 @@ constexpr const char* kData = "/redis/appendonlydir";
 constexpr const char* kManifest = "appendonly.aof.manifest";
 constexpr std::uintmax_t kUnsyncedBytes = 1 << 20;  // what a hundred agents write in ten seconds
 
-/// Reads a line such as "*3" or "$5", and returns its number.
-std::optional<std::int64_t> read_count(std::istream& in, char mark) {
-  std::array<char, 24> buffer{};
-  if (!in.getline(buffer.data(), buffer.size()) || in.eof()) return std::nullopt;
-  const std::string_view line = buffer.data();
-  if (!line.starts_with(mark) || !line.ends_with('\r')) return std::nullopt;
-  return parse_amount(line.substr(1, line.size() - 2));
-}
+/// Runs redis-check-aof and redis-check-rdb, or the programs of Valkey. Only the tools of the
+/// server's own release are sure to know the formats that it writes.
+class Checker {
+ public:
+  explicit Checker(const std::string& server)
+      : prefix_(server.ends_with("valkey-server") ? "valkey-check-" : "redis-check-") {}
 
-/// Reads a command, and returns the beginning of its name. None: the command is not complete.
-std::optional<std::string> read_command(std::istream& in) {
-  const auto words = read_count(in, '*');
-  std::string name;
-  for (std::int64_t word = 0; word < words.value_or(0); ++word) {
-    const auto length = read_count(in, '$');
-    if (!length) return std::nullopt;
-    if (word == 0) name.resize(static_cast<std::size_t>(std::min<std::int64_t>(*length, 8)));
-    const std::int64_t kept = word == 0 ? std::ssize(name) : 0;
-    in.read(name.data(), kept).ignore(*length - kept);
-    if (in.get() != '\r' || in.get() != '\n') return std::nullopt;
+  bool is_damaged_base(const fs::path& file) const {
+    const auto verdict = complaint({prefix_ + "rdb", file});
+    return verdict && !is_of_another_server(file, *verdict);
   }
-  return words > 0 ? std::optional{name} : std::nullopt;
-}
+  bool is_damaged_increment(const fs::path& file) const {
+    return check_increment(file, false).has_value();
+  }
+  /// Cuts the file after its last complete command or transaction.
+  void cut_increment(const fs::path& file) const {
+    if (const auto failed = check_increment(file, true))
+      log::error("{} cannot be repaired: {}", file.string(), *failed);
+  }
 
-// Redis writes what a script does between MULTI and EXEC, and needs all of it or none.
-std::uintmax_t length_of_whole_commands(const fs::path& file) {
-  std::ifstream in{file, std::ios::binary};
-  std::uintmax_t whole = 0;
-  bool in_transaction = false;
-  while (const auto name = read_command(in)) {
-    if (strcasecmp(name->c_str(), "multi") == 0) in_transaction = true;
-    if (strcasecmp(name->c_str(), "exec") == 0) in_transaction = false;
-    if (!in_transaction) whole = static_cast<std::uintmax_t>(in.tellg());
+ private:
+  /// Names the file by a manifest of its own. Given the file itself, the tool of Redis 7.0 takes it
+  /// for a manifest if any value begins with "file", as the name of a host may.
+  std::optional<std::string> check_increment(const fs::path& file, bool fix) const {
+    const fs::path manifest = file.parent_path() / "check.manifest";
+    const auto written =
+        os::write_private_file(manifest, "file " + file.filename().string() + " seq 1 type i\n");
+    if (!written.ok()) {
+      log::warn("cannot check the files of Redis: {}", written.error().detail);
+      return std::nullopt;
+    }
+    auto out = fix ? complaint({prefix_ + "aof", "--fix", manifest}, "y\n")
+                   : complaint({prefix_ + "aof", manifest});
+    std::remove(manifest.c_str());
+    return out;
   }
-  return whole;
-}
 
-// An RDB file ends with the byte 0xFF and its CRC-64 (Jones), lowest byte first. So the CRC of the
-// complete file is 0.
-bool is_whole_rdb(const fs::path& file) {
-  constexpr std::uint64_t kPolynomial = 0x95ac9329ac4bc9b5;
-  std::array<std::uint64_t, 256> table{};
-  for (std::uint64_t byte = 0; byte < table.size(); ++byte) {
-    table[byte] = byte;
-    for (int bit = 0; bit < 8; ++bit)
-      table[byte] = table[byte] >> 1U ^ (table[byte] % 2 == 1 ? kPolynomial : 0);
+  /// Returns the tool's output if it has found a fault. A tool that cannot run proves nothing, so
+  /// the file then stays as it is, and Redis tries to load it.
+  static std::optional<std::string> complaint(const std::vector<std::string>& argv,
+                                              const std::string& input = {}) {
+    constexpr reactor::Duration kLimit{60'000};
+    const os::ChildResult result = os::run_and_wait({argv, kLimit, input});
+    if (result.exit_code == 1) return result.out;
+    if (!result.good()) log::warn("cannot check the files of Redis: {}", describe(argv, result));
+    return std::nullopt;
   }
-  std::ifstream in{file, std::ios::binary};
-  std::vector<char> block(1 << 20);
-  std::uint64_t crc = 0;
-  while (in.read(block.data(), std::ssize(block)).gcount() > 0)
-    for (const char byte : std::string_view{block.data(), static_cast<std::size_t>(in.gcount())})
-      crc = table[(crc ^ static_cast<unsigned char>(byte)) & 0xFFU] ^ crc >> 8U;
-  in.clear();
-  return crc == 0 && in.seekg(-9, std::ios::end).get() == 0xFF;
-}
+
+  /// True if a newer Redis or a Valkey has written the file. That server can still load it. The
+  /// tool has the same words for a header that a power cut has filled with zeros.
+  static bool is_of_another_server(const fs::path& file, const std::string& verdict) {
+    std::array<char, 9> header{};  // "REDIS0012" or "VALKEY080"
+    std::ifstream{file, std::ios::binary}.read(header.data(), header.size());
+    const bool is_unknown = verdict.find("RDB format version") != verdict.npos ||
+                            verdict.find("Wrong signature") != verdict.npos;
+    return is_unknown && std::ranges::count(header, '\0') == 0;
+  }
+
+  std::string prefix_;
+};
 
 struct Manifest {
   fs::path base;
   std::vector<fs::path> increments;  ///< oldest first
 };
 
-// Each line has pairs of a key and a value: "file NAME seq NUMBER type b|h|i". Newer versions of
-// Redis add keys, so only what a power cut does counts as damage. The newest increment is last.
+// redis-check-aof could check all files of the manifest. But it accepts an empty base, and it
+// repairs only the newest increment. So nemuri reads the manifest, and has each file checked by
+// itself. Each line has pairs of a key and a value: "file NAME seq NUMBER type b|h|i". Newer
+// versions of Redis add keys, so only what a power cut does counts as damage. The newest increment
+// is last.
 std::optional<Manifest> parse_manifest(const fs::path& folder, const std::string& text) {
   if (!text.ends_with('\n') || text.find('\0') != text.npos) return std::nullopt;
   Manifest out;
@@ -106,7 +113,7 @@ std::optional<Manifest> parse_manifest(const fs::path& folder, const std::string
 
 // Redis is about to report that itself, with the right advice.
 bool is_forbidden(const fs::path& file) {
-  return access(file.c_str(), R_OK) != 0 && errno != ENOENT;
+  return access(file.c_str(), R_OK | W_OK) != 0 && errno != ENOENT;
 }
 
 Damage set_data_aside(const std::string& state_dir) {
@@ -123,28 +130,8 @@ Damage set_data_aside(const std::string& state_dir) {
           true};
 }
 
-// What follows a gap must go, too: Redis would apply it to a state that never was.
-std::vector<Damage> cut_increments(const std::string& state_dir, const Manifest& manifest) {
-  std::vector<Damage> out;
-  for (const fs::path& file : manifest.increments) {
-    std::error_code error;
-    const std::uintmax_t size = fs::file_size(file, error);
-    if (error) std::ofstream{file, std::ios::app}.close();
-    const std::uintmax_t whole = out.empty() ? length_of_whole_commands(file) : 0;
-    if (error || whole == size) continue;
-    const bool grave = size - whole > kUnsyncedBytes;
-    const std::string lost =
-        fmt::format("the last {} bytes that Redis wrote are lost{}", size - whole,
-                    grave ? "; repeat your last pause and maintenances" : "");
-    out.push_back({keep_copy(state_dir, file, lost), grave});
-    fs::resize_file(file, whole, error);
-  }
-  return out;
-}
-
-}  // namespace
-
-std::string keep_copy(const std::string& state_dir, const fs::path& file, const std::string& lost) {
+/// Copies the file to kDamaged, and says for people where it is.
+std::string copy_aside(const std::string& state_dir, const fs::path& file) {
   std::string name = file.lexically_relative(state_dir);
   std::ranges::replace(name, '/', '-');
   if (name.ends_with(".aof")) name = "appendonly.aof";  // each has a new number, and may be large
@@ -154,21 +141,58 @@ std::string keep_copy(const std::string& state_dir, const fs::path& file, const 
   fs::copy_file(file, copy, fs::copy_options::overwrite_existing, error);
   if (error) std::remove(copy.c_str());
   log::warn("{} is damaged", file.string());  // the tail says more, if the start gets that far
-  return fmt::format("{} was damaged, so {}; {}", file.string(), lost,
-                     error ? "no copy was made: " + error.message() : "a copy is " + copy);
+  return error ? "no copy was made: " + error.message() : "a copy is " + copy;
 }
 
-std::vector<Damage> repair_redis_data(const std::string& state_dir) {
+std::string damage_text(const fs::path& file, const std::string& lost, const std::string& copy) {
+  return fmt::format("{} was damaged, so {}; {}", file.string(), lost, copy);
+}
+
+// What follows a gap must go, too: Redis would apply it to a state that never was.
+std::vector<Damage> cut_increments(const std::string& state_dir, const Manifest& manifest,
+                                   const Checker& checker) {
+  std::vector<Damage> out;
+  for (const fs::path& file : manifest.increments) {
+    std::error_code error;
+    const std::uintmax_t size = fs::file_size(file, error);
+    if (error) std::ofstream{file, std::ios::app}.close();
+    if (error || size == 0) continue;
+    const bool follows_gap = !out.empty();
+    if (!follows_gap && !checker.is_damaged_increment(file)) continue;
+    const std::string copy = copy_aside(state_dir, file);
+    if (follows_gap)
+      fs::resize_file(file, 0, error);
+    else
+      checker.cut_increment(file);
+    const std::uintmax_t lost_bytes = size - fs::file_size(file, error);
+    if (error || lost_bytes == 0) break;  // Redis will say why it cannot load the file
+    const bool grave = lost_bytes > kUnsyncedBytes;
+    const std::string lost =
+        fmt::format("the last {} bytes that Redis wrote are lost{}", lost_bytes,
+                    grave ? "; repeat your last pause and maintenances" : "");
+    out.push_back({damage_text(file, lost, copy), grave});
+  }
+  return out;
+}
+
+}  // namespace
+
+std::string keep_copy(const std::string& state_dir, const fs::path& file, const std::string& lost) {
+  return damage_text(file, lost, copy_aside(state_dir, file));
+}
+
+std::vector<Damage> repair_redis_data(const std::string& state_dir, const std::string& server) {
   const fs::path folder = state_dir + kData;
   const auto text = reactor::read_file(folder / kManifest);
   if (!text.ok()) return {};
   const auto manifest = parse_manifest(folder, text.value());
-  if (manifest &&
-      (is_forbidden(manifest->base) || std::ranges::any_of(manifest->increments, is_forbidden)))
+  if (!manifest) return {set_data_aside(state_dir)};
+  if (is_forbidden(manifest->base) || std::ranges::any_of(manifest->increments, is_forbidden))
     return {};
-  const bool has_rdb = manifest && manifest->base.extension() == ".rdb";
-  if (!manifest || (has_rdb && !is_whole_rdb(manifest->base))) return {set_data_aside(state_dir)};
-  return cut_increments(state_dir, *manifest);
+  const Checker checker{server};
+  if (manifest->base.extension() == ".rdb" && checker.is_damaged_base(manifest->base))
+    return {set_data_aside(state_dir)};
+  return cut_increments(state_dir, *manifest, checker);
 }
 
 }  // namespace drivers::redis

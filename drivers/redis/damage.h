@@ -23,6 +23,7 @@ std::string keep_copy(const std::string& state_dir, const std::filesystem::path&
 
 /// Makes the data of nemuri's own Redis loadable. Cuts the append-only file after its last complete
 /// command. If its base or its manifest is damaged, Redis begins without data. Redis must not run.
-std::vector<Damage> repair_redis_data(const std::string& state_dir);
+/// `server`: its program; the tools that belong to it check and cut the files. Blocks.
+std::vector<Damage> repair_redis_data(const std::string& state_dir, const std::string& server);
 
 }  // namespace drivers::redis

@@ -185,7 +185,11 @@ void Server::bring_up() {
 
 Result<Unit> Server::spawn(int lock) {
   adopted_ = false;
-  std::ranges::move(repair_redis_data(settings_.state_dir), std::back_inserter(damage_));
+  const auto check_began = std::chrono::steady_clock::now();
+  std::ranges::move(repair_redis_data(settings_.state_dir, settings_.program),
+                    std::back_inserter(damage_));
+  // The check reads all data, as the server will. It must not use up the server's time to start.
+  began_ += std::chrono::duration_cast<Duration>(std::chrono::steady_clock::now() - check_began);
   const std::string path = folder_ + "/redis.log";
   const Fd log{open(path.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600)};
   if (log.get() < 0) return cannot_open(path);
