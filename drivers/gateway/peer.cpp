@@ -10,6 +10,8 @@ namespace drivers::gateway {
 namespace {
 
 constexpr std::size_t kMaxCallBytes = 8 << 20;  // Go's client uploads 4 MiB at a time
+// libvirt's own client sends streams in messages of 256 KiB, and no call may be much longer.
+constexpr std::size_t kSmallMessageBytes = 257 << 10;
 constexpr reactor::Duration kReadsWithin{120'000};
 
 std::string client_of(int fd) {
@@ -39,14 +41,46 @@ Peer::Peer(Shared& shared, int fd)
       fd_(fd),
       who_(client_of(fd)),
       framer_(kMaxCallBytes),
-      flowed_at_(shared.loop.now()) {
-  channel_.emplace(net::ChannelEvents{[this](auto bytes) { framer_.add(bytes); },
+      flowed_at_(shared.loop.now()),
+      heard_at_(flowed_at_) {
+  channel_.emplace(net::ChannelEvents{[this](auto bytes) { received(bytes); },
                                       [this](const auto&) { channel_.reset(); }});
   channel_->accept(shared.loop, fd);
 }
 
 bool Peer::is_congested() const {
   return channel_ && channel_->bytes_unsent() > kMaxUnsentBytes;
+}
+
+// libuv reads megabytes in one turn, so the limit cannot wait for settle().
+void Peer::received(std::string_view bytes) {
+  heard_at_ = shared_.loop.now();
+  framer_.add(bytes);
+  if (!has_room()) set_reading(false);
+}
+
+// A message gets room for its whole length or none, so each one that has room can be completed.
+void Peer::reserve() {
+  const std::size_t wanted = framer_.announced();
+  if (wanted <= kSmallMessageBytes || reserved_bytes_ > 0) return;
+  if (shared_.reserved_bytes + wanted > kLargeMessagesBytes) return;
+  reserved_bytes_ = wanted;
+  shared_.reserved_bytes += wanted;
+}
+
+void Peer::release() {
+  if (reserved_bytes_ == 0) return;
+  shared_.reserved_bytes -= std::exchange(reserved_bytes_, 0);
+  framer_.shrink();
+}
+
+bool Peer::has_room() const {
+  const bool is_large = framer_.announced() > kSmallMessageBytes;
+  return framer_.buffered() < (is_large ? reserved_bytes_ : kSmallMessageBytes);
+}
+
+void Peer::set_reading(bool on) {
+  if (channel_ && std::exchange(reading_, on) != on) channel_->set_reading(on);
 }
 
 std::optional<Message> Peer::next() {
@@ -56,6 +90,7 @@ std::optional<Message> Peer::next() {
   flowed_at_ = shared_.loop.now();
   auto out = framer_.next();
   drained_ = !out;
+  if (out) release();
   if (framer_.is_broken()) channel_.reset();
   return out;
 }
@@ -97,7 +132,10 @@ void Peer::settle() {
   }
   links_.remove_if([](const Link& link) { return link.error() && !link.is_in_use(); });
   if (is_stuck && is_congested()) channel_.reset();
-  if (channel_ && std::exchange(reading_, drained_) != drained_) channel_->set_reading(drained_);
+  if (!reading_) heard_at_ = shared_.loop.now();
+  if (reserved_bytes_ > 0 && shared_.loop.now() - heard_at_ > kReadsWithin) channel_.reset();
+  reserve();
+  set_reading(drained_ && has_room());
 }
 
 }  // namespace drivers::gateway

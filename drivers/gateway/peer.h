@@ -9,6 +9,10 @@
 
 namespace drivers::gateway {
 
+/// The memory for the large messages that all clients are sending. A client whose message finds no
+/// room is not read until another message is complete. Ordinary calls are small, and never wait.
+inline constexpr std::size_t kLargeMessagesBytes = 32 << 20;
+
 /// What all clients share.
 struct Shared {
   reactor::Loop& loop;
@@ -26,18 +30,22 @@ struct Shared {
       volumes{};  ///< where a client last found or made it; by path, and by POOL/NAME
   /// The last answers about hosts, networks and storage, by call. They serve while all hosts sleep.
   std::map<std::string, Message> last_answers{};
+  std::size_t reserved_bytes = 0;  ///< of kLargeMessagesBytes
 };
 
 class Peer {
  public:
   /// Takes the connection over.
   Peer(Shared& shared, int fd);
+  ~Peer() { release(); }
+  Peer(Peer&&) = delete;
 
   Shared& shared() const { return shared_; }
   const std::string& who() const { return who_; }
   std::uint32_t open_flags = 0;
 
-  /// True if the client has left, breaks the protocol, or has read nothing for two minutes.
+  /// True if the client has left, breaks the protocol, or has read nothing for two minutes. Also if
+  /// it has sent no more of a large message for that long.
   bool is_gone() const { return !channel_; }
   /// None: nothing has come, or one side must first read what it was sent.
   std::optional<Message> next();
@@ -55,6 +63,11 @@ class Peer {
 
  private:
   bool is_congested() const;
+  void received(std::string_view bytes);
+  void reserve();
+  void release();
+  bool has_room() const;
+  void set_reading(bool on);
 
   Shared& shared_;
   int fd_;
@@ -62,7 +75,9 @@ class Peer {
   std::optional<net::Channel> channel_;
   Framer framer_;
   bool drained_ = true, reading_ = true;
-  reactor::Instant flowed_at_;  ///< when no side was congested
+  reactor::Instant flowed_at_;      ///< when no side was congested
+  reactor::Instant heard_at_;       ///< when bytes last came, or we did not read
+  std::size_t reserved_bytes_ = 0;  ///< for the next message, if it is large
   std::list<Link> links_;
   std::optional<HostId> any_host_;
 };

@@ -1,5 +1,6 @@
 #include "drivers/gateway/rpc.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace drivers::gateway {
@@ -90,6 +91,16 @@ Fault fault_in(const Message& reply) {
 void Framer::add(std::string_view bytes) {
   buffer_.erase(0, std::exchange(used_, 0));
   buffer_ += bytes;
+}
+
+std::size_t Framer::announced() const {
+  const std::size_t size = Decoder{std::string_view{buffer_}.substr(used_)}.number();
+  return size == 0 ? 0 : std::min(size, max_bytes_) + kMaxFds;
+}
+
+void Framer::shrink() {
+  buffer_.erase(0, std::exchange(used_, 0));
+  buffer_.shrink_to_fit();
 }
 
 // Each file descriptor comes with one byte after its message.

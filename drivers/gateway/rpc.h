@@ -112,6 +112,12 @@ class Framer {
   /// None: more bytes must come, or is_broken().
   std::optional<Message> next();
   bool is_broken() const { return broken_; }
+  /// The bytes that next() has not returned yet.
+  std::size_t buffered() const { return buffer_.size() - used_; }
+  /// The most bytes that the next message needs, by its header. 0: that has not come yet.
+  std::size_t announced() const;
+  /// Frees the memory of the messages that next() has returned.
+  void shrink();
 
  private:
   std::size_t max_bytes_, used_ = 0;

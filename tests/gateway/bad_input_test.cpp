@@ -115,6 +115,33 @@ TEST_CASE_FIXTURE(Socket, "gateway: a client that never reads cannot send for ev
   CHECK(lists());
 }
 
+TEST_CASE_FIXTURE(Socket, "gateway: unfinished messages share a limit, and each can be finished") {
+  const std::string large = Message{proc::count_active, std::string(8'000'000, 'a')}.bytes();
+  struct Sender {
+    End end;
+    std::size_t sent = 0;
+  };
+  std::vector<Sender> senders;
+  while (senders.size() < 64)
+    senders.push_back({connect()});
+  const auto send_up_to = [&](std::size_t length) {
+    for (bool flows = true; std::exchange(flows, false); run())
+      for (Sender& one : senders) {
+        const ssize_t sent = send(one.end.fd.get(), &large[one.sent], length - one.sent, 0);
+        one.sent += static_cast<std::size_t>(std::max<ssize_t>(sent, 0));
+        flows = flows || sent > 0;
+      }
+  };
+  send_up_to(large.size() - 1);
+  const auto is_read = [&](const Sender& one) { return one.sent > 1'000'000; };
+  CHECK(std::ranges::count_if(senders, is_read) == kLargeMessagesBytes / large.size());
+  CHECK(lists());
+
+  send_up_to(large.size());
+  for (Sender& one : senders)
+    CHECK(fault_in(one.end.read().value()).text.find("256 KiB") != std::string::npos);
+}
+
 TEST_CASE_FIXTURE(Socket, "gateway: a change whose host or client fails has an unknown outcome") {
   reaches_host(about(0).call(kDestroy));
   SUBCASE("garbage") {
