@@ -127,8 +127,9 @@ bool Inhibitions::is_over(const Inhibitor& inhibitor) const {
   if (inhibitor.is_leased() &&
       (guard_.why_not_leading() || context_.now < context_.leads_since + kInhibitorLease))
     return false;
-  if (inhibitor.until) return context_.now >= *inhibitor.until;
-  return !inhibitor.id.host.text.empty() && !pool_.hosts.contains(inhibitor.id.host);
+  const HostId& host = inhibitor.id.host;
+  const bool host_has_left = !host.text.empty() && !pool_.hosts.contains(host);
+  return host_has_left || (inhibitor.until && context_.now >= *inhibitor.until);
 }
 
 void Inhibitions::tick() {

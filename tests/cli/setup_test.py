@@ -286,6 +286,30 @@ class Setup(unittest.TestCase):
             self.assertEqual(self.judges(judge, other), [True] * 3)
         self.fails(removed.type(self.line("srv2")), "it was removed")
 
+    def test_a_host_of_conf_yaml_is_removed_as_advised_and_returns_without_its_state(self):
+        def status():
+            return json.loads(self.succeeds(self.nemuri("status", "--json")))
+
+        def add():
+            write(self.config, settings + "hosts: [{name: h1, may_sleep: false}]\n")
+            self.controller.send_signal(signal.SIGHUP)
+            self.until(lambda: self.hosts() == ["h1"])
+
+        self.stop()
+        settings = read(self.config).replace("dry_run: true", "startup_timeout: 0s")
+        write(self.config, settings)
+        self.start()
+        add()
+        self.succeeds(self.nemuri("inhibit", "h1", "--for", "1h", "--no-wait"))
+        self.succeeds(self.nemuri("maintenance", "h1", "--no-wait"))
+        self.fails(self.nemuri("host", "remove", "h1"), "first delete the entry of h1")
+        write(self.config, settings)
+        self.succeeds(self.nemuri("host", "remove", "h1"))
+        self.assertEqual(self.hosts(), [])
+        self.fails(self.nemuri("host", "remove", "h1"), "there is no host 'h1'")
+        add()
+        self.assertEqual((status()["inhibitors"], bool(status()["hosts"][0].get("maintenance"))), ([], False))
+
     def test_force_locks_out_a_host_that_must_stay_in_the_pool(self):
         hostile, other = self.joined("srv2", "127.0.1.2"), self.joined("srv3", "127.0.1.3")
         write(self.config, read(self.config) + "rules: [{vms: [db], hosts: [srv2]}]\n")

@@ -1,6 +1,9 @@
 // nemuri host add and nemuri host remove. drivers/member.h describes a join.
 #include <fmt/format.h>
+#include <sys/socket.h>
+#include <sys/un.h>
 
+#include <csignal>
 #include <thread>
 
 #include "actors/base/json.h"
@@ -114,24 +117,56 @@ std::optional<std::string> why_settings_need(const std::string& path, const std:
     return "first correct what would be wrong without " + name + ": " +
            to_text(*faults, path, "; ");
   if (std::get<Loaded>(read).drivers.wake.hosts.contains({name}))
-    return "first delete the entry of " + name + " under `hosts` in " + path;
+    return "first delete the entry of " + name + " under `hosts` in " + path +
+           ", and then repeat this command";
   return std::nullopt;
 }
 
-// Waits until a standby can know of the removal, too.
-void forget_in_redis(const Loaded& config, const actors::HostId& host) {
+bool lists(const api::Status& status, const actors::HostId& host) {
+  return std::ranges::count(status.hosts, host, &api::HostStatus::name) > 0;
+}
+
+// A host that has not joined exists only by its entry in conf.yaml. After the operator has deleted
+// that, the controller and Redis still know the host.
+bool has_remains(const Loaded& config, const api::Status& status, const actors::HostId& host) {
+  const auto record =
+      ask_redis(config, {"EXISTS", drivers::redis::Keys{config.settings.pool}.wakes(host)});
+  return lists(status, host) || (record.ok() && record.value().integer > 0);
+}
+
+// Does what `systemctl reload nemuri` does. If it fails, has_left() stays false.
+void reload_controller(const Loaded& config) {
+  sockaddr_un address{.sun_family = AF_UNIX, .sun_path = {}};
+  config.drivers.tail_socket().copy(address.sun_path, sizeof address.sun_path - 1);
+  const reactor::Fd line{socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0)};
+  ucred controller{};
+  socklen_t size = sizeof controller;
+  if (connect(line.get(), reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0) return;
+  getsockopt(line.get(), SOL_SOCKET, SO_PEERCRED, &controller, &size);
+  if (controller.pid > 0) kill(controller.pid, SIGHUP);
+}
+
+// True if the controller has dropped the host, and a standby can know of that, too.
+bool has_left(const Loaded& config, const actors::HostId& host) {
+  const auto status = ask_controller(config);
+  if (!status.ok() || lists(status.value(), host)) return false;
+  const std::string digests = drivers::redis::Keys{config.settings.pool}.files() + ":digests";
+  const auto shared = ask_redis(config, {"HEXISTS", digests, "hosts/" + host.text + ".json"});
+  return shared.ok() && shared.value().integer == 0;
+}
+
+// Until the host has left, the controller would write its record again.
+Result<drivers::redis::Value> forget_in_redis(const Loaded& config, const actors::HostId& host) {
   constexpr int kTries = 50;
+  constexpr std::chrono::milliseconds kPause{300};  // the proxy closes the host's connections
   const drivers::redis::Keys keys{config.settings.pool};
-  const Words is_member{"HEXISTS", keys.files() + ":digests", "hosts/" + host.text + ".json"};
   for (int tries = 0; tries < kTries; ++tries) {
-    std::this_thread::sleep_for(
-        std::chrono::milliseconds{300});  // the proxy closes its connections
-    if (const auto found = ask_redis(config, is_member); !found.ok() || found.value().integer == 0)
-      break;
+    std::this_thread::sleep_for(kPause);
+    if (has_left(config, host))
+      return ask_redis(config, {"UNLINK", keys.host(host), keys.stats(host), keys.commands(host),
+                                keys.replies(host), keys.wakes(host), keys.certificate(host)});
   }
-  static_cast<void>(
-      ask_redis(config, {"UNLINK", keys.host(host), keys.stats(host), keys.commands(host),
-                         keys.replies(host), keys.wakes(host), keys.certificate(host)}));
+  return Error{Errc::busy, "the controller has not dropped it; `nemuri tail --since 5m` says why"};
 }
 
 }  // namespace
@@ -160,14 +195,16 @@ int remove_host(const MemberOptions& options) {
   const std::string &name = options.hosts.front(), &state_dir = config->drivers.state_dir;
   const bool was_invited = cancel_invitations(*config, name);
   if (was_invited) fmt::print(stderr, "The line for {} no longer works.\n", name);
-  if (!config->drivers.wake.hosts.contains({name}))
-    return was_invited ? 0 : fail("host remove", "there is no host '" + name + "' in the pool");
   const auto status = ask_controller(*config);
   if (!status.ok()) return fail("host remove", status.error().detail);
+  if (!config->drivers.wake.hosts.contains({name}) && !has_remains(*config, status.value(), {name}))
+    return was_invited ? 0 : fail("host remove", "there is no host '" + name + "' in the pool");
+  const std::string member = drivers::config::member_file(state_dir, name);
+  const bool has_joined = access(member.c_str(), F_OK) == 0;
   auto why = why_host_must_stay(status.value(), name);
   if (!why) why = why_settings_need(options.config, name);
   if (why && !options.force) return fail("host remove", *why);
-  if (why && access(drivers::config::member_file(state_dir, name).c_str(), F_OK) != 0)
+  if (why && !has_joined)
     return fail("host remove",
                 name + " has not joined, so nemuri cannot revoke its certificate; " + *why);
   if (const auto done = daemon::lock_out(state_dir, name); !done.ok())
@@ -179,9 +216,19 @@ int remove_host(const MemberOptions& options) {
                name);
     return 0;
   }
-  if (std::remove(drivers::config::member_file(state_dir, name).c_str()) != 0)
+  if (has_joined && std::remove(member.c_str()) != 0)
     return fail("host remove", "cannot delete the file of " + name + ": " + std::strerror(errno));
-  forget_in_redis(*config, {name});
+  if (!has_joined) reload_controller(*config);  // it notices only a member's file by itself
+  if (const auto forgotten = forget_in_redis(*config, {name}); !forgotten.ok())
+    return fail("host remove", fmt::format("{} is not forgotten yet, so repeat this command: {}",
+                                           name, forgotten.error().detail));
+  if (!has_joined) {
+    fmt::print(stderr,
+               "{} has left the pool. Stop its agent. It had not joined, so nemuri cannot revoke "
+               "its certificate.\n",
+               name);
+    return 0;
+  }
   fmt::print(stderr,
              "{} has left the pool, and is locked out. To undo its set-up, type there as root:\n",
              name);
