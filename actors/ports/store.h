@@ -120,7 +120,8 @@ class Store {
   /// When the listener last got the samples that were in the store.
   virtual reactor::Instant samples_read_at() const = 0;
 
-  /// Makes all of the writes, or none.
+  /// Makes all of the writes, or none. After a success, these and all earlier durable writes
+  /// survive a restart of the store, also if its disk is full.
   virtual void commit(const Writes& writes, Done<reactor::Unit> done) = 0;
   /// The result is none if the table lacks the key.
   virtual void read(Table table, const std::string& key, Done<std::optional<std::string>> done) = 0;

@@ -105,6 +105,7 @@ RedisStore::RedisStore(Loop& loop, StoreSettings settings, StoreListener& listen
                  },
                  [this](const std::string&) {
                    lease_.disconnected();
+                   persistence_.disconnected();
                    look_again();
                  }}),
       reading_(loop, settings_.endpoint,
@@ -316,7 +317,20 @@ void RedisStore::commit(const Writes& writes, Done<Unit> done) {
     batch.push_back({row_command(text ? "SET" : "DEL", settings_.keys, table, key), is_durable});
     if (text) batch.back().words.push_back(*text);
   }
-  write(std::move(batch), std::move(done));
+  write<Unit>(std::move(batch), [this, done = std::move(done)](const Result<Unit>& written) {
+    if (!written.ok()) return done(written);
+    when_on_disk(done);
+  });
+}
+
+// The leadership also ends if Redis has refused an earlier write, which this one must confirm.
+void RedisStore::when_on_disk(Done<Unit> done) {
+  persistence_.confirm([this, done = std::move(done)](const Result<Unit>& saved) {
+    if (!saved.ok()) lease_.doubt(saved.error().detail);
+    if (saved.ok() && !leading_)
+      return done(Error{Errc::outcome_unknown, "this controller no longer leads"});
+    done(saved);
+  });
 }
 
 void RedisStore::read(Table table, const std::string& key, Done<std::optional<std::string>> done) {

@@ -18,6 +18,7 @@
 #include "drivers/redis/connection.h"
 #include "drivers/redis/keys.h"
 #include "drivers/redis/lease.h"
+#include "drivers/redis/persistence.h"
 #include "drivers/redis/stream_reader.h"
 #include "drivers/redis/tail_stream.h"
 #include "drivers/redis/trimmer.h"
@@ -81,6 +82,7 @@ class RedisStore final : public actors::ports::Store, public actors::ports::Agen
   void run(Batch batch, ReplyDone done = [](const auto&) {});
   template <class T>
   void write(Batch&& batch, actors::ports::Done<T> done);
+  void when_on_disk(actors::ports::Done<reactor::Unit> done);
   void deleted(const actors::HostId& host, const std::string& why);
   void flooded(const actors::HostId& host);
   void tell_deleted();
@@ -90,6 +92,7 @@ class RedisStore final : public actors::ports::Store, public actors::ports::Agen
   reactor::Loop& loop_;
   Connection commands_, reading_;
   Lease lease_;
+  Persistence persistence_{loop_, commands_};
   StreamReader reader_;
   Trimmer trimmer_;
   TailStream& tail_ = *settings_.tail;

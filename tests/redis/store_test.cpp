@@ -1,3 +1,7 @@
+#include <sys/resource.h>
+
+#include <csignal>
+
 #include "actors/base/json_text.h"
 #include "actors/controller/journal.h"
 #include "drivers/redis/long_entries.h"
@@ -320,6 +324,26 @@ TEST_CASE("store: a long hash is not read again at once, also if it is malformed
   CHECK(error_of(kHost) == Errc::busy);
   CHECK(error_of(kOther) == Errc::malformed);
   CHECK(error_of(kOther) == Errc::malformed);
+}
+
+// A limit for the size of its files fails Redis' writes as a full disk does.
+TEST_CASE("store: a write that Redis answers, but cannot put into its file, is not confirmed") {
+  std::signal(SIGXFSZ, SIG_IGN);  // Redis inherits this
+  StoreBench bench{{"--appendonly", "yes"}};
+  bench.lead();
+  const Writes write{{Table::pool, "row", "text"}};
+  REQUIRE(bench.commit(write).ok());
+  rlimit size{.rlim_cur = 1, .rlim_max = RLIM_INFINITY};
+  REQUIRE(prlimit(bench.server.pid(), RLIMIT_FSIZE, &size, nullptr) == 0);
+  const auto lost = bench.commit(write);
+  REQUIRE_FALSE(lost.ok());
+  CHECK(lost.error().detail.find("check that its disk has room") != std::string::npos);
+  CHECK_FALSE(bench.reconciler.sees);
+
+  size.rlim_cur = RLIM_INFINITY;
+  REQUIRE(prlimit(bench.server.pid(), RLIMIT_FSIZE, &size, nullptr) == 0);
+  bench.lead();
+  CHECK(bench.commit(write).ok());
 }
 
 TEST_CASE("store: Redis becomes a replica: not leading with its words") {

@@ -133,15 +133,14 @@ std::string Leader::answer(const std::string& request, bool may_act) {
   return requests_.answer(request, may_act);
 }
 
-// Redis confirms writes in their order, so an empty one confirms all before it. A controller that
-// does not lead has refused every command that it would have to save.
+// Redis confirms writes in their order, so an empty one confirms all before it.
 void Leader::confirm(std::string answer, std::function<void(const std::string&)> send) {
-  static constexpr const char* kUnconfirmed =
-      "Redis has not confirmed this command, so it may be forgotten; check with nemuri status";
-  if (!requests_.take_changed() || !controller_.reconciler().leads())
-    return loop_.post([=] { send(answer); });
+  if (!requests_.take_changed()) return loop_.post([=] { send(answer); });
   controller_.confirm([=](const auto& saved) {
-    send(saved.ok() ? answer : api::answer_line(api::Refusal{kUnconfirmed}));
+    if (saved.ok()) return send(answer);
+    send(api::answer_line(
+        api::Refusal{"Redis has not confirmed this command, so it may be forgotten (" +
+                     saved.error().detail + "); check with nemuri status"}));
   });
 }
 

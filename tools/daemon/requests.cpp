@@ -48,7 +48,11 @@ Result<api::Progress> Requests::serve(const Command& request) {
   auto decision = decide(request);
   if (!decision.ok()) return decision.error();
   // A repeated command may have no input, although Redis has not confirmed the first one.
-  changed_ = !std::same_as<Command, api::Place> && !std::same_as<Command, api::Recover>;
+  // The leadership may end in the command's own turn, so it is looked at before that turn. A
+  // controller that does not lead has refused every command that it would have to save.
+  constexpr bool kIsSaved =
+      !std::same_as<Command, api::Place> && !std::same_as<Command, api::Recover>;
+  changed_ = kIsSaved && controller_.reconciler().leads();
   return begin(std::move(decision).value(), request.wait);
 }
 
