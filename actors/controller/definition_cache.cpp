@@ -10,7 +10,7 @@ constexpr reactor::Duration kScanEvery{1'000}, kReadEvery{60'000};
 constexpr std::int64_t kVmsOfScan = 2'000;           // a larger pool is scanned less often
 constexpr std::chrono::hours kDeletedStays{7 * 24};  // a recovery may have failed half way
 
-// Each new definition is a file that the loop waits for. Thousands at once would cost it the lease.
+// Each new definition is a file to write. Thousands at once would delay all other writes.
 constexpr std::size_t kReadsInTick = 4;
 
 // In a large pool, repeated reads take half of that rate, so that new VMs get their turn.
@@ -160,7 +160,8 @@ void DefinitionCache::forget_deleted(reactor::Duration wall, const Pool& pool) {
 }
 
 // The pool forgets the VMs of a dead host, so their definitions must say which of them ran.
-reactor::Result<reactor::Unit> DefinitionCache::prepare(const Findings& findings) {
+void DefinitionCache::prepare(const Findings& findings, const ports::Done<reactor::Unit>& done) {
+  std::vector<VmId> chosen;
   for (const Case& one : findings.cases) {
     const KeptDefinition* kept = definitions_.find(one.vm);
     const auto step = std::ranges::find_if(one.verdict.steps, &RepairStep::defines);
@@ -171,9 +172,12 @@ reactor::Result<reactor::Unit> DefinitionCache::prepare(const Findings& findings
       std::tie(next.outdated_on, next.unmovable) = std::tie(kept->outdated_on, kept->unmovable);
     if (findings.declares_dead) next.outdated_on = findings.question.host;
     if (findings.declares_dead && one.facts.kept_from_dead) next.runs = one.facts.interrupted;
-    if (auto put = definitions_.put(one.vm, std::move(next)); !put.ok() && is_new) return put;
+    const auto put = definitions_.put(one.vm, std::move(next));
+    if (!is_new) continue;
+    if (!put.ok()) return done(put);
+    chosen.push_back(one.vm);
   }
-  return reactor::Unit{};
+  definitions_.confirm(chosen, done);
 }
 
 // After a takeover, this controller's copy may be older than the one that prepare() has saved.

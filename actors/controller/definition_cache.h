@@ -22,8 +22,8 @@ class DefinitionCache {
   void refresh(reactor::Instant now, const Pool& pool, const VmId& vm,
                const std::function<void()>& done);
   /// Saves the definitions that the steps will use, before a step removes them from their hosts.
-  /// Errors: refused.
-  reactor::Result<reactor::Unit> prepare(const Findings& findings);
+  /// Errors: refused, busy.
+  void prepare(const Findings& findings, const ports::Done<reactor::Unit>& done);
   /// Set if a step needs a definition, and the kept one lacks the disks that the operator saw.
   std::optional<reactor::Error> lacks_definition(const VmRepair& vm) const;
   /// Defines or starts the VM from its kept definition.

@@ -272,7 +272,7 @@ void Controller::carry_out(const effect::CheckRepair& effect) {
       if (step.defines()) again.rooms[vm.id] = step.host;
   collector_.look(std::move(again), [this, confirmed, done = reporter(effect)](
                                         const auto& plan, const auto& findings) {
-    if (repair::does_the_same(plan, confirmed)) return done(cache_->prepare(findings));
+    if (repair::does_the_same(plan, confirmed)) return cache_->prepare(findings, done);
     done(reactor::Error{reactor::Errc::refused,
                         "something has changed since nemuri showed its plan; try again"});
   });

@@ -4,6 +4,7 @@
 
 #include <map>
 
+#include "actors/ports/done.h"
 #include "actors/ports/preflight.h"
 #include "reactor/result.h"
 #include "reactor/time.h"
@@ -48,12 +49,17 @@ class Definitions {
   const KeptDefinition* find(const VmId& vm) const {
     return all_.contains(vm) ? &all_.at(vm) : nullptr;
   }
-  /// Errors, which are also logged: refused (the host is over its limit, or the disk fails).
+  /// Does not wait for the disk. Errors, which are also logged: refused (the host is over its
+  /// limit).
   virtual reactor::Result<reactor::Unit> put(const VmId& vm, KeptDefinition definition) {
     all_[vm] = std::move(definition);
     return reactor::Unit{};
   }
   virtual void drop(const VmId& vm) { all_.erase(vm); }
+  /// Succeeds when the definitions of these VMs would outlive a power cut. Errors: refused, busy.
+  virtual void confirm(const std::vector<VmId>& /*vms*/, const Done<reactor::Unit>& done) {
+    done(reactor::Unit{});
+  }
 
  private:
   std::map<VmId, KeptDefinition> all_;

@@ -15,6 +15,8 @@ namespace drivers::local {
 
 using actors::VmId;
 using actors::ports::KeptDefinition;
+using reactor::Result;
+using reactor::Unit;
 
 namespace {
 
@@ -41,7 +43,8 @@ std::size_t cost_of(const KeptDefinition& definition) {
 
 }  // namespace
 
-DefinitionFolder::DefinitionFolder(std::string folder) : folder_(std::move(folder)) {
+DefinitionFolder::DefinitionFolder(os::DiskQueue& disk, std::string folder)
+    : disk_(disk), folder_(std::move(folder)) {
   std::error_code error;
   for (std::filesystem::directory_iterator file{folder_, error}, end; !error && file != end;
        file.increment(error)) {
@@ -69,29 +72,62 @@ bool DefinitionFolder::make_room(const VmId& vm, const KeptDefinition& definitio
   return bytes <= kBytesOfHost;
 }
 
-reactor::Result<reactor::Unit> DefinitionFolder::put(const VmId& vm, KeptDefinition definition) {
-  if (const KeptDefinition* known = find(vm); known && file_text(*known) == file_text(definition))
-    return reactor::Unit{};
-  auto written = write(vm, definition);
-  if (written.ok()) return Definitions::put(vm, std::move(definition));
-  if (std::exchange(last_error_, written.error().detail) != written.error().detail)
-    log::error("cannot keep a VM's definition for `nemuri recover`: {}", last_error_);
-  return written;
-}
-
-reactor::Result<reactor::Unit> DefinitionFolder::write(const VmId& vm,
-                                                       const KeptDefinition& definition) {
-  if (!make_room(vm, definition))
-    return reactor::Error{reactor::Errc::refused,
-                          "the definitions of " + definition.host.text + " exceed 32 MiB"};
-  const auto made = os::make_private_folder(folder_);
-  if (!made.ok()) return made.error();
-  return os::write_private_file(folder_ + "/" + vm.text(), file_text(definition));
+// The controller puts each definition again every minute, and that repeats a failed write.
+Result<Unit> DefinitionFolder::put(const VmId& vm, KeptDefinition definition) {
+  const KeptDefinition* known = find(vm);
+  const bool is_saved = known != nullptr && !unsaved_.contains(vm);
+  if (is_saved && file_text(*known) == file_text(definition)) return Unit{};
+  if (!make_room(vm, definition)) {
+    const reactor::Error full{reactor::Errc::refused,
+                              "the definitions of " + definition.host.text + " exceed 32 MiB"};
+    log_if_new(full);
+    return full;
+  }
+  (void)Definitions::put(vm, std::move(definition));
+  const std::uint64_t number = ++writes_;
+  unsaved_[vm] = number;
+  disk_.run(writing({vm}), [this, vm, number](const Result<Unit>& written) {
+    if (!written.ok()) return log_if_new(written.error());
+    const auto newest = unsaved_.find(vm);
+    if (newest != unsaved_.end() && newest->second == number) unsaved_.erase(newest);
+  });
+  return Unit{};
 }
 
 void DefinitionFolder::drop(const VmId& vm) {
-  std::remove((folder_ + "/" + vm.text()).c_str());
+  disk_.save("the deletion of a VM's definition", [file = folder_ + "/" + vm.text()] {
+    std::remove(file.c_str());
+    return Unit{};
+  });
+  unsaved_.erase(vm);
   Definitions::drop(vm);
+}
+
+void DefinitionFolder::confirm(const std::vector<VmId>& vms,
+                               const actors::ports::Done<Unit>& done) {
+  std::vector<VmId> open = vms;
+  std::erase_if(open, [this](const VmId& vm) { return !unsaved_.contains(vm); });
+  if (open.empty()) return done(Unit{});
+  disk_.run(writing(open), done);
+}
+
+// Returns a job that writes the definitions as they are now.
+os::DiskQueue::Job DefinitionFolder::writing(const std::vector<VmId>& vms) const {
+  std::map<std::string, std::string> files;
+  for (const VmId& vm : vms)
+    files[folder_ + "/" + vm.text()] = file_text(all().at(vm));
+  return [folder = folder_, files = std::move(files)] {
+    auto step = os::make_private_folder(folder);
+    for (const auto& [path, text] : files)
+      if (step.ok()) step = os::write_private_file(path, text);
+    return step;
+  };
+}
+
+void DefinitionFolder::log_if_new(const reactor::Error& error) {
+  if (last_error_ == error.detail) return;
+  last_error_ = error.detail;
+  log::error("cannot keep a VM's definition for `nemuri recover`: {}", last_error_);
 }
 
 }  // namespace drivers::local

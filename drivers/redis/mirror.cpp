@@ -53,10 +53,11 @@ bool is_shared(std::string_view path) {
 
 }  // namespace
 
-Mirror::Mirror(reactor::Loop& loop, Connection& connection, const Keys& keys, std::string state_dir,
-               std::string lease_value)
+Mirror::Mirror(reactor::Loop& loop, Connection& connection, os::DiskQueue& disk, const Keys& keys,
+               std::string state_dir, std::string lease_value)
     : loop_(loop),
       connection_(connection),
+      disk_(disk),
       keys_{keys.files(), keys.files() + ":digests", keys.files() + ":texts", keys.lease()},
       state_dir_(std::move(state_dir)),
       lease_value_(std::move(lease_value)) {
@@ -180,7 +181,7 @@ void Mirror::fetch_some(std::vector<std::string> paths, const std::string& versi
   words.insert(words.end(), some, paths.end());
   paths.erase(some, paths.end());
   connection_.command(words, [=, this](const reactor::Result<Value>& reply) {
-    busy_ = false;
+    busy_ = reply.ok();
     if (!reply.ok()) return;
     auto path = words.begin() + 2;
     for (const Value& text : reply.value().items) {
@@ -188,26 +189,36 @@ void Mirror::fetch_some(std::vector<std::string> paths, const std::string& versi
       if (!there_.contains(*path)) save(*path, std::nullopt);
       ++path;
     }
-    fetch_some(paths, version);
+    disk_.then([=, this] { fetch_some(paths, version); });
   });
 }
 
 void Mirror::save(const std::string& path, const std::optional<std::string>& text) {
-  const std::string folder = folder_of(path), file = state_dir_ + "/" + path;
-  if (!text) {
-    std::remove(file.c_str());
-    here_.erase(path);
-  } else {
-    static_cast<void>(os::make_private_folder(state_dir_ + "/" + folder));  // the write tells
-    if (const auto written = os::write_private_file(file, *text); !written.ok()) {
+  const std::string folder = folder_of(path);
+  const auto write = [state_dir = state_dir_, folder, path,
+                      text]() -> reactor::Result<reactor::Unit> {
+    const std::string file = state_dir + "/" + path;
+    if (!text) {
+      std::remove(file.c_str());
+      return reactor::Unit{};
+    }
+    static_cast<void>(os::make_private_folder(state_dir + "/" + folder));  // the write tells
+    return os::write_private_file(file, *text);
+  };
+  disk_.run(write, [=, this](const reactor::Result<reactor::Unit>& written) {
+    if (!written.ok()) {
       fault_ = written.error().detail;
       unsaved_.insert(path);
       return;
     }
-    here_[path] = pki::digest_of(*text);
-    folders_[folder].files.try_emplace(path);
-  }
-  changed_hosts_ = changed_hosts_ || folder == "hosts" || folder == "secrets";
+    if (text) {
+      here_[path] = pki::digest_of(*text);
+      folders_[folder].files.try_emplace(path);
+    } else {
+      here_.erase(path);
+    }
+    changed_hosts_ = changed_hosts_ || folder == "hosts" || folder == "secrets";
+  });
 }
 
 }  // namespace drivers::redis

@@ -13,6 +13,7 @@
 #include <set>
 #include <utility>
 
+#include "drivers/os/disk_queue.h"
 #include "drivers/redis/connection.h"
 #include "drivers/redis/keys.h"
 
@@ -21,8 +22,8 @@ namespace drivers::redis {
 class Mirror {
  public:
   /// `lease_value`: see Holder.
-  Mirror(reactor::Loop& loop, Connection& connection, const Keys& keys, std::string state_dir,
-         std::string lease_value);
+  Mirror(reactor::Loop& loop, Connection& connection, os::DiskQueue& disk, const Keys& keys,
+         std::string state_dir, std::string lease_value);
 
   // Call one of these again and again, with the version that Redis has now.
   /// Writes only while this controller holds the lease.
@@ -52,10 +53,12 @@ class Mirror {
   void read_digests(std::function<void(const std::string& version)> then);
   void write_some();
   void fetch_some(std::vector<std::string> paths, const std::string& version);
+  /// No `text`: deletes the file.
   void save(const std::string& path, const std::optional<std::string>& text);
 
   reactor::Loop& loop_;
   Connection& connection_;
+  os::DiskQueue& disk_;
   const Words keys_;  ///< version, digests, texts, lease
   const std::string state_dir_, lease_value_;
   std::map<std::string, Folder> folders_;

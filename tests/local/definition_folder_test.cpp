@@ -7,7 +7,7 @@
 
 #include "actors/controller/definition_cache.h"
 #include "drivers/xml/domain_xml.h"
-#include "tests/temp_folder.h"
+#include "tests/running_loop.h"
 
 namespace definition_folder {
 
@@ -24,32 +24,70 @@ KeptDefinition from_host(const char* host, const VmId& vm, const std::string& mo
   return definition_of(vm, {host}, {xml, {}, true, drivers::xml::summary_of(xml)}).value();
 }
 
+struct Disk : RunningLoop {
+  drivers::os::DiskQueue disk{loop};
+
+  /// Waits for all writes and their results. Call this before a DefinitionFolder ends.
+  void drain() {
+    bool drained = false;
+    disk.then([&] { drained = true; });
+    REQUIRE(until([&] { return drained; }));
+  }
+  /// Returns the result of confirm().
+  bool confirms(DefinitionFolder& definitions, const VmId& vm) {
+    std::optional<bool> confirmed;
+    definitions.confirm({vm}, [&](const auto& result) { confirmed = result.ok(); });
+    REQUIRE(until([&] { return confirmed.has_value(); }));
+    return confirmed == true;
+  }
+};
+
 }  // namespace
 
-TEST_CASE("definitions: they are private, and outlive the controller and a damaged neighbour") {
+TEST_CASE_FIXTURE(
+    Disk, "definitions: they are private, and outlive the controller and a damaged neighbour") {
   namespace fs = std::filesystem;
   const TempFolder temp;
   const std::string folder = temp.file("definitions");
   const VmId vm{1, 1}, damaged{1, 2};
   KeptDefinition web = from_host("h1", vm);
   web.runs = true;
-  REQUIRE(DefinitionFolder{folder}.put(vm, web).ok());
+  DefinitionFolder first{disk, folder};
+  REQUIRE(first.put(vm, web).ok());
+  REQUIRE(confirms(first, vm));
   std::ofstream{folder + "/" + damaged.text()} << "{\"host\":";
-  const auto read = DefinitionFolder{folder}.all();
+  const auto read = DefinitionFolder{disk, folder}.all();
   REQUIRE(read.size() == 1);
   CHECK(read.at(vm).runs);
   CHECK(read.at(vm).xml == web.xml);
   CHECK(read.at(vm).summary.needs.name == "web");
   CHECK(fs::status(folder + "/" + vm.text()).permissions() ==
         (fs::perms::owner_read | fs::perms::owner_write));
-  DefinitionFolder{folder}.drop(vm);
-  CHECK(DefinitionFolder{folder}.all().empty());
+  first.drop(vm);
+  drain();
+  CHECK(DefinitionFolder{disk, folder}.all().empty());
 }
 
-TEST_CASE("definitions: a host cannot answer for another VM, or take the room of other hosts") {
+TEST_CASE_FIXTURE(Disk,
+                  "definitions: a failed write is not confirmed, and the next put repeats it") {
+  const TempFolder temp;
+  const std::string folder = temp.file("definitions");
+  const VmId vm{1, 1};
+  std::ofstream{folder} << "a file in the place of the folder";
+  DefinitionFolder definitions{disk, folder};
+  REQUIRE(definitions.put(vm, from_host("h1", vm)).ok());
+  CHECK_FALSE(confirms(definitions, vm));
+  std::filesystem::remove(folder);
+  REQUIRE(definitions.put(vm, from_host("h1", vm)).ok());
+  drain();
+  CHECK(DefinitionFolder{disk, folder}.all().size() == 1);
+}
+
+TEST_CASE_FIXTURE(
+    Disk, "definitions: a host cannot answer for another VM, or take the room of other hosts") {
   CHECK_FALSE(definition_of({1, 2}, {"h1"}, {"", {}, true, from_host("h1", {1, 1}).summary}));
   const TempFolder temp;
-  DefinitionFolder all{temp.file("definitions")};
+  DefinitionFolder all{disk, temp.file("definitions")};
   const auto large = [](const char* host) {
     return KeptDefinition{.host = {host},
                           .xml = std::string(DefinitionFolder::kBytesOfHost / 2, ' ')};
@@ -62,6 +100,7 @@ TEST_CASE("definitions: a host cannot answer for another VM, or take the room of
   CHECK(all.find({1, 1}) == nullptr);
   CHECK_FALSE(all.put({1, 4}, from_host("h1", {1, 4})).ok());
   CHECK(all.put({1, 4}, from_host("h2", {1, 4})).ok());
+  drain();
 }
 
 TEST_CASE("definitions: the summary names the disks, and what stays on the host") {

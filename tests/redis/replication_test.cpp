@@ -13,8 +13,9 @@ struct Copies {
   Loop loop;
   Connection connection{loop, server.unix_endpoint(), {}, 1};
   TempFolder first, second;
-  Mirror leader{loop, connection, kKeys, first.path, "a 1"};
-  Mirror standby{loop, connection, kKeys, second.path, "b 2"};
+  drivers::os::DiskQueue disk{loop};
+  Mirror leader{loop, connection, disk, kKeys, first.path, "a 1"};
+  Mirror standby{loop, connection, disk, kKeys, second.path, "b 2"};
 
   Copies() { REQUIRE(ask(loop, connection, {"SET", kKeys.lease(), "a 1"}).ok()); }
   std::string version() { return ask(loop, connection, {"GET", kKeys.files()}).value().text; }

@@ -43,7 +43,7 @@ Daemon::Daemon(reactor::Loop& loop, drivers::config::Loaded config, const std::s
     : loop_(loop),
       config_(std::move(config)),
       parts_(std::move(parts)),
-      peers_(loop, config_, config_file, parts_.holder, parts_.redis,
+      peers_(loop, disk_, config_, config_file, parts_.holder, parts_.redis,
              parts_.proxy != nullptr ? to_string(parts_.proxy->address()) : ""),
       tail_(
           loop, tail_options(config_.drivers),
@@ -128,6 +128,23 @@ reactor::Result<reactor::Unit> Daemon::admit_hosts(drivers::redis::Missing missi
   if (!credentials.ok()) return credentials.error();
   parts_.proxy->configure(std::move(credentials).value());
   return reactor::Unit{};
+}
+
+// The second step reads the passwords again, because config() may have changed meanwhile.
+void Daemon::admit_new_hosts() {
+  using namespace drivers::redis;
+  const auto create = [has_proxy = parts_.proxy != nullptr, state_dir = config_.drivers.state_dir,
+                       hosts = host_names(config_)]() -> reactor::Result<reactor::Unit> {
+    if (!has_proxy) return reactor::Unit{};
+    const auto created = read_credentials(state_dir, hosts, Missing::create);
+    if (!created.ok()) return created.error();
+    return reactor::Unit{};
+  };
+  disk_.run(create, [this](const reactor::Result<reactor::Unit>& created) {
+    for (const auto& step : {created, admit_hosts(Missing::skip)})
+      if (!step.ok())
+        drivers::log::error("cannot update the passwords of the hosts: {}", step.error().detail);
+  });
 }
 
 // A failover takes seconds. After a minute, probably no controller can act, and nobody else would

@@ -7,6 +7,7 @@
 #include "actors/ports/host_wake.h"
 #include "drivers/local/exec_alert.h"
 #include "drivers/local/line_server.h"
+#include "drivers/os/disk_queue.h"
 #include "drivers/redis/proxy/proxy.h"
 #include "drivers/redis/server.h"
 #include "drivers/redis/tail_stream.h"
@@ -43,6 +44,8 @@ class Daemon {
 
   drivers::config::Loaded& config() { return config_; }
   const DaemonParts& parts() const { return parts_; }
+  /// For each write of a file, from the moment at which this controller asks for the lease.
+  drivers::os::DiskQueue& disk() { return disk_; }
   Peers& peers() { return peers_; }
   drivers::local::ExecAlert& alert_command() { return alert_; }
 
@@ -60,18 +63,23 @@ class Daemon {
   bool add_earlier_lines(const std::string& lines, reactor::Duration written);
   /// Says something about the pool that no reconciler has decided, in the tail and the log.
   void say(std::string_view from, std::string_view to, const actors::Reason& why);
-  /// Gives the hosts of config() access. Errors: refused, malformed.
+  /// Says in the tail what was damaged, and raises the alert `damaged` if it is grave.
+  void report(const std::vector<drivers::redis::Damage>& damage);
+  /// Gives the hosts of config() access. Blocks if it creates a password. Errors: refused,
+  /// malformed.
   reactor::Result<reactor::Unit> admit_hosts(drivers::redis::Missing missing);
+  /// Like admit_hosts(), but disk() creates the missing passwords. Logs its errors.
+  void admit_new_hosts();
   /// Call this in each tick.
   void wake_all_if_redis_is_gone(actors::ports::HostWake& wake);
 
  private:
-  void report(const std::vector<drivers::redis::Damage>& damage);
   void wake_all(actors::ports::HostWake& wake, reactor::Duration outage);
 
   reactor::Loop& loop_;
   drivers::config::Loaded config_;
   const DaemonParts parts_;
+  drivers::os::DiskQueue disk_{loop_};
   Peers peers_;
   drivers::local::ExecAlert alert_{loop_, config_.drivers.alert};
   DaemonRole* role_ = nullptr;

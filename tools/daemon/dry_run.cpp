@@ -9,7 +9,6 @@
 
 #include "actors/base/json.h"
 #include "actors/base/text.h"
-#include "drivers/os/log.h"
 #include "tools/base/wall_clock.h"
 #include "tools/sim/result_folder.h"
 
@@ -17,15 +16,19 @@ namespace tools::daemon {
 
 namespace {
 
+constexpr const char* kSavings = "the savings of the dry run";
+
 std::filesystem::path savings_file(const std::string& state_dir) {
   return state_dir + "/energy/dry-run.json";
 }
 
 }  // namespace
 
-DryRun::DryRun(reactor::Loop& loop, const drivers::DriverSettings& settings,
-               const actors::Controller& controller, std::function<void(const api::TailLine&)> tail)
+DryRun::DryRun(reactor::Loop& loop, drivers::os::DiskQueue& disk,
+               const drivers::DriverSettings& settings, const actors::Controller& controller,
+               std::function<void(const api::TailLine&)> tail)
     : loop_(loop),
+      disk_(disk),
       settings_(settings),
       state_dir_(settings.state_dir),
       controller_(controller),
@@ -67,18 +70,20 @@ void DryRun::end() {
   if (std::exchange(save_at_, reactor::Instant::max()) == reactor::Instant::max()) return;
   without_.reset();
   with_.reset();
-  std::error_code none;
-  remove(savings_file(state_dir_), none);
+  disk_.save(kSavings, [file = savings_file(state_dir_)] {
+    std::error_code none;
+    remove(file, none);
+    return reactor::Unit{};
+  });
 }
 
 void DryRun::save() {
   if (!without_) return;
   save_at_ = loop_.now() + std::chrono::minutes{1};
-  const std::filesystem::path file = savings_file(state_dir_);
-  mkdir(file.parent_path().c_str(), 0750);
-  const auto written = sim::write_file(file, actors::json_text(savings()) + '\n');
-  if (!std::exchange(saving_fails_, !written.ok()) && saving_fails_)
-    drivers::log::error("the savings of the dry run cannot be saved: {}", written.error().detail);
+  disk_.save(kSavings, [file = savings_file(state_dir_), text = actors::json_text(savings())] {
+    mkdir(file.parent_path().c_str(), 0750);
+    return sim::write_file(file, text + '\n');
+  });
 }
 
 std::optional<DryRunReport> DryRun::view() const {

@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "actors/controller/controller.h"
+#include "drivers/os/disk_queue.h"
 #include "drivers/settings.h"
 #include "reactor/timer.h"
 #include "tools/base/command.h"
@@ -64,7 +65,7 @@ struct BothSavings {
 class DryRun {
  public:
   /// `settings` may change later. `tail` gets lines of the tail.
-  DryRun(reactor::Loop& loop, const drivers::DriverSettings& settings,
+  DryRun(reactor::Loop& loop, drivers::os::DiskQueue& disk, const drivers::DriverSettings& settings,
          const actors::Controller& controller, std::function<void(const api::TailLine&)> tail);
   ~DryRun() { save(); }
   DryRun(const DryRun&) = delete;
@@ -82,13 +83,13 @@ class DryRun {
   void save();
 
   reactor::Loop& loop_;
+  drivers::os::DiskQueue& disk_;
   const drivers::DriverSettings& settings_;
   const std::string state_dir_;
   const actors::Controller& controller_;
   std::function<void(const api::TailLine&)> tail_;
   std::optional<experiments::Shadow> without_, with_;  ///< `memory.reclaim`
   reactor::Instant save_at_{};
-  bool saving_fails_ = false;
   reactor::Timer timer_;
 };
 

@@ -8,6 +8,7 @@
 #include <deque>
 
 #include "drivers/energy/minute_files.h"
+#include "drivers/os/disk_queue.h"
 #include "drivers/redis/connection.h"
 #include "drivers/redis/keys.h"
 
@@ -18,13 +19,12 @@ class EnergyLog {
   enum class Of { hosts, vms };
 
   /// `name`: of this controller.
-  EnergyLog(drivers::redis::Connection& redis, const drivers::redis::Keys& keys,
-            const std::string& state_dir, std::string name);
+  EnergyLog(drivers::redis::Connection& redis, drivers::os::DiskQueue& disk,
+            const drivers::redis::Keys& keys, const std::string& state_dir, std::string name);
 
   drivers::energy::MinuteFiles files(Of of) const;
-  /// Errors: refused (the file cannot be written).
-  reactor::Result<reactor::Unit> append(Of of,
-                                        const std::vector<actors::ports::EnergyEntry>& lines);
+  /// The lines reach the file later. Errors go to the log.
+  void append(Of of, const std::vector<actors::ports::EnergyEntry>& lines);
 
   /// While on, append() drops its lines, because another controller may record the same minutes.
   void discard(bool on) { discards_ = on; }
@@ -32,12 +32,14 @@ class EnergyLog {
   // Call one of these again and again, if the pool may have a standby.
   void push();
   void pull();
-  bool is_complete() const { return complete_; }  ///< the last pull() has reached the end
+  bool is_complete() const { return complete_; }  ///< the files have all that pull() found
 
  private:
+  void write(Of of, std::vector<actors::ports::EnergyEntry> lines);
   void reached(const std::string& id);
 
   drivers::redis::Connection& redis_;
+  drivers::os::DiskQueue& disk_;
   const std::string key_, folder_, name_;
   std::string position_;
   std::deque<drivers::redis::Words> unsent_;

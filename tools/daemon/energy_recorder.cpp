@@ -3,7 +3,6 @@
 #include <ctime>
 #include <utility>
 
-#include "drivers/os/log.h"
 #include "tools/base/wall_clock.h"
 
 namespace tools::daemon {
@@ -101,7 +100,7 @@ void EnergyRecorder::second() {
 void EnergyRecorder::close_minute() {
   const auto minutes = accounts_.close(minute_);
   minute_ = start_of(kMinute);
-  say_if_new(log_.append(EnergyLog::Of::hosts, minutes));
+  log_.append(EnergyLog::Of::hosts, minutes);
   for (const auto& minute : minutes)
     fits_[minute.name].add(minute.joules);
   if (const Duration midnight = midnight_before(minute_);
@@ -112,14 +111,8 @@ void EnergyRecorder::close_minute() {
 }
 
 void EnergyRecorder::close_hour() {
-  say_if_new(log_.append(EnergyLog::Of::vms, accounts_.close_vms(hour_, pool_())));
+  log_.append(EnergyLog::Of::vms, accounts_.close_vms(hour_, pool_()));
   hour_ = start_of(kHour);
-}
-
-void EnergyRecorder::say_if_new(const reactor::Result<reactor::Unit>& written) {
-  const std::string fault = written.ok() ? "" : written.error().detail;
-  if (std::exchange(said_, fault) != fault && !fault.empty())
-    drivers::log::error("the energy of the last minutes cannot be saved: {}", fault);
 }
 
 }  // namespace tools::daemon

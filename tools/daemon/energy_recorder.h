@@ -40,7 +40,6 @@ class EnergyRecorder {
   void close_minute();
   void calibrate();
   void close_hour();
-  void say_if_new(const reactor::Result<reactor::Unit>& written);
 
   reactor::Loop& loop_;
   Pool pool_;
@@ -53,7 +52,6 @@ class EnergyRecorder {
   actors::ports::Joules earlier_;      ///< energy that earlier controllers recorded today
   actors::ports::Joules at_midnight_;  ///< the total energy at midnight
   std::deque<Point> points_;
-  std::string said_;
   reactor::Timer timer_;
 };
 

@@ -72,8 +72,8 @@ drivers::PkiFiles who_may_connect(const drivers::config::Loaded& config,
           {"names", as_lines(names)}};
 }
 
-void refuse_revoked(const std::string& state_dir) {
-  if (const auto written = write_revocation_list(state_dir); !written.ok())
+void log_if_unwritten(const Result<Unit>& written) {
+  if (!written.ok())
     drivers::log::error("the controller may accept revoked keys: {}", written.error().detail);
 }
 
@@ -86,10 +86,11 @@ std::optional<T> parsed_reply(const Result<Value>& reply) {
 
 }  // namespace
 
-Enrolment::Enrolment(reactor::Loop& loop, const drivers::redis::Endpoint& redis,
-                     const drivers::config::Loaded& config,
+Enrolment::Enrolment(reactor::Loop& loop, drivers::os::DiskQueue& disk,
+                     const drivers::redis::Endpoint& redis, const drivers::config::Loaded& config,
                      std::function<const actors::Pool&()> pool, Events events)
-    : config_(config),
+    : disk_(disk),
+      config_(config),
       keys_(config.settings.pool),
       pool_(std::move(pool)),
       events_(std::move(events)),
@@ -108,7 +109,7 @@ Enrolment::Enrolment(reactor::Loop& loop, const drivers::redis::Endpoint& redis,
   constexpr reactor::Duration kOften{250}, kSeldom{2'000}, kDaily{24 * 3'600'000};
   if (const auto members = drivers::config::read_members(state_dir()); members.ok())
     members_ = members.value();
-  refuse_revoked(state_dir());
+  log_if_unwritten(write_revocation_list(state_dir()));  // before the lease, and before libvirt
   looks_.start(kOften, kOften);
   pool_looks_.start(kSeldom, kSeldom);
   renewals_.start(kDaily, kDaily);
@@ -126,13 +127,14 @@ void Enrolment::look() {
   follow_members();
   if (!redis_.up()) return;
   if (!due_.empty()) publish_certificates(due_.extract(due_.begin()).value());
+  if (admitting_) return;
   redis_.command({"GETDEL", keys_.application()}, [this](const Result<Value>& reply) {
     const auto application = parsed_reply<Application>(reply);
     if (!application) return;
     redis_.command({"GET", keys_.join(application->token)},
                    [this, application](const Result<Value>& saved) {
                      if (const auto invitation = parsed_reply<Invitation>(saved))
-                       answer(*application, *invitation);
+                       consider(*application, *invitation);
                    });
   });
 }
@@ -148,9 +150,13 @@ void Enrolment::follow_members() {
   if (members_ == members.value() && revoked_ == revoked) return;
   members_ = members.value();
   revoked_ = revoked;
-  refuse_revoked(state_dir());
-  events_.reload();
-  follow_pool();
+  // The reload connects to a revoked host again, and that must fail by the new list.
+  disk_.run([folder = state_dir()] { return write_revocation_list(folder); },
+            [this](const Result<Unit>& written) {
+              log_if_unwritten(written);
+              events_.reload();
+              follow_pool();
+            });
 }
 
 // The lists of revoked keys get another signature each time, so the revision has only their
@@ -193,7 +199,11 @@ void Enrolment::offer_new_secrets() {
     for (const std::string& token : tokens)
       redis_.command(is_done ? Words{"DEL", keys_.join(token)}
                              : Words{"SET", keys_.join(token), offers_.at(name), "EX", "60"});
-    if (is_done) std::remove(drivers::redis::retired_file(file).c_str());
+    if (!is_done) continue;
+    disk_.save("the list of old passwords", [retired = drivers::redis::retired_file(file)] {
+      std::remove(retired.c_str());
+      return Unit{};
+    });
   }
 }
 
@@ -210,8 +220,9 @@ void Enrolment::publish_certificates(const std::string& host) {
 }
 
 // The host applies again until it has an answer, so nothing has to be remembered here.
-void Enrolment::answer(const Application& application, Invitation invitation) {
+void Enrolment::consider(const Application& application, const Invitation& invitation) {
   const Member& member = application.member;
+  if (admitting_) return;
   if (!invitation.public_key.empty() && invitation.public_key != member.public_key) return;
   if (!invitation.address.empty() && invitation.address != member.address) return;
   if (!drivers::pki::is_signed_by(application.signed_text(), application.signature,
@@ -220,25 +231,33 @@ void Enrolment::answer(const Application& application, Invitation invitation) {
   const auto known = members_.find(invitation.host);
   const bool replaces = known != members_.end() && known->second.public_key != member.public_key;
   const bool was_admitted = !invitation.public_key.empty() && !invitation.objection;
-  const auto admitted = admit(invitation.host, member);
-  if (admitted.ok() && (replaces || !was_admitted))
-    events_.joined({{invitation.host},
-                    fmt::format("with the address {} and the key {}", member.address,
-                                drivers::pki::fingerprint_of(member.public_key)),
-                    replaces});
+  admitting_ = true;
+  admit(invitation.host, member, [=, this](const Result<Unit>& admitted) {
+    admitting_ = false;
+    if (admitted.ok() && (replaces || !was_admitted))
+      events_.joined({{invitation.host},
+                      fmt::format("with the address {} and the key {}", member.address,
+                                  drivers::pki::fingerprint_of(member.public_key)),
+                      replaces});
+    answer(application, invitation, admitted);
+  });
+}
+
+void Enrolment::answer(const Application& application, Invitation invitation,
+                       const Result<Unit>& admitted) {
   const auto host = std::ranges::find(config_.settings.hosts, actors::HostId{invitation.host},
                                       &actors::HostConfig::name);
-  invitation.public_key = member.public_key;
+  invitation.public_key = application.member.public_key;
   invitation.objection = admitted.ok() ? std::nullopt : std::optional{admitted.error().detail};
   if (admitted.ok() && host != config_.settings.hosts.end())
-    invitation.welcome = welcome(*host, member);
+    invitation.welcome = welcome(*host, application.member);
   redis_.command(
       {"SET", keys_.join(application.token), actors::json_text(invitation), "XX", "KEEPTTL"});
 }
 
-// If another machine gets the name of a member, the old machine is locked out. A BMC is not used if
-// its address belongs to something else.
-Result<Unit> Enrolment::admit(const std::string& host, Member member) {
+// Returns the member as it will be saved. A BMC is not used if its address belongs to something
+// else.
+Result<Member> Enrolment::checked(const std::string& host, Member member) const {
   const auto refuse = [](std::string why) {
     return reactor::Error{reactor::Errc::refused, std::move(why)};
   };
@@ -256,18 +275,35 @@ Result<Unit> Enrolment::admit(const std::string& host, Member member) {
           name, member.address));
     if (member.bmc == other.bmc || member.bmc == other.address) member.bmc.clear();
   }
+  return member;
+}
+
+// If another machine gets the name of a member, the old machine is locked out.
+//
+// Three steps wait for the disk, and each begins the next: the member's file, the list of revoked
+// keys with the reload, and the host's password. `done` comes after the last one.
+void Enrolment::admit(const std::string& host, const Member& applicant,
+                      const drivers::os::DiskQueue::Done& done) {
+  const auto member = checked(host, applicant);
+  if (!member.ok()) return done(member.error());
   const auto known = members_.find(host);
-  if (known != members_.end() && known->second == member) return Unit{};
-  auto done = drivers::os::make_private_folder(state_dir() + kMembers);
-  if (done.ok() && known != members_.end() && known->second.public_key != member.public_key)
-    done = lock_out(state_dir(), host);
-  if (done.ok())
-    done = drivers::os::write_private_file(drivers::config::member_file(state_dir(), host),
-                                           actors::json_text(member) + "\n");
-  members_changed_ = {};
-  follow_members();
-  publish_certificates(host);
-  return done;
+  if (known != members_.end() && known->second == member.value()) return done(Unit{});
+  const bool replaces = known != members_.end() && known->second.public_key != applicant.public_key;
+  const auto write = [folder = state_dir(), host, replaces,
+                      text = actors::json_text(member.value())] {
+    auto step = drivers::os::make_private_folder(folder + kMembers);
+    if (step.ok() && replaces) step = lock_out(folder, host);
+    if (!step.ok()) return step;
+    return drivers::os::write_private_file(drivers::config::member_file(folder, host), text + "\n");
+  };
+  disk_.run(write, [this, host, done](const Result<Unit>& written) {
+    members_changed_ = {};
+    follow_members();
+    disk_.then([this, host, done, written] {
+      publish_certificates(host);
+      disk_.then([done, written] { done(written); });
+    });
+  });
 }
 
 // Sealed for the member. None: Redis has no user for the host yet, or no access list.

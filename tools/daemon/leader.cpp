@@ -69,14 +69,15 @@ Leader::Leader(reactor::Loop& loop, RunOptions options, Daemon& daemon, PoolHost
           loop, config_.drivers.energy, daemon.peers().energy(), hosts_.meter(),
           [this]() -> const actors::Pool& { return controller_.reconciler().pool(); },
           [this](const auto& host, const auto& watts) { controller_.calibrated(host, watts); }),
-      dry_run_(loop, config_.drivers, controller_, [this](const auto& line) { publish(line); }),
+      dry_run_(loop, daemon.disk(), config_.drivers, controller_,
+               [this](const auto& line) { publish(line); }),
       page_(loop, daemon.web_address(), controller_, energy_, dry_run_, daemon.peers(),
             !options_.simulate.empty()),
       requests_(loop, controller_, energy_.accounts(), [this] { return daemon_.peers().view(); }) {
   relay_.set(&controller_, &controller_);
   if (!config_.drivers.redis.listen.empty())
     enrolment_.emplace(
-        loop, daemon.parts().redis, config_,
+        loop, daemon.disk(), daemon.parts().redis, config_,
         [this]() -> const actors::Pool& { return controller_.reconciler().pool(); },
         Enrolment::Events{[this] { reload(); },
                           [this](const auto& joined) { controller_.command(joined); }});
@@ -227,7 +228,10 @@ void Leader::take(Loaded config) {
   config.drivers.state_dir = config_.drivers.state_dir;
   config.drivers.redis = config_.drivers.redis;
   config_ = std::move(config);
-  keep_as_last_good(options_.config, config_);
+  daemon_.disk().save("the copy of conf.yaml", [path = options_.config, good = config_] {
+    keep_as_last_good(path, good);
+    return reactor::Unit{};
+  });
   configure_hosts();
   daemon_.alert_command().configure(config_.drivers.alert);
   energy_.configure(config_.drivers.energy);
@@ -237,8 +241,7 @@ void Leader::take(Loaded config) {
 
 void Leader::configure_hosts() {
   hosts_.configure(config_);
-  if (const auto admitted = daemon_.admit_hosts(drivers::redis::Missing::create); !admitted.ok())
-    drivers::log::error("cannot update the passwords of the hosts: {}", admitted.error().detail);
+  daemon_.admit_new_hosts();
 }
 
 void Leader::wind_down() {

@@ -60,7 +60,8 @@ class Leader final : public DaemonRole {
   PoolHosts& hosts_;
   actors::ports::Relay& relay_;
   drivers::redis::RedisStore stream_;
-  drivers::local::DefinitionFolder definitions_{config_.drivers.state_dir + "/definitions"};
+  drivers::local::DefinitionFolder definitions_{daemon_.disk(),
+                                                config_.drivers.state_dir + "/definitions"};
   actors::Controller controller_;
   EnergyRecorder energy_;
   DryRun dry_run_;

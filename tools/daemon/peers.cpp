@@ -34,10 +34,12 @@ bool is_outdated_by(const Peer& peer, const Peer& other) {
 
 }  // namespace
 
-Peers::Peers(reactor::Loop& loop, const drivers::config::Loaded& config, std::string config_file,
+Peers::Peers(reactor::Loop& loop, drivers::os::DiskQueue& disk,
+             const drivers::config::Loaded& config, std::string config_file,
              const drivers::redis::Holder& holder, const drivers::redis::Endpoint& redis,
              std::string address)
     : loop_(loop),
+      disk_(disk),
       config_(config),
       config_file_(std::move(config_file)),
       keys_(config.settings.pool),
@@ -45,8 +47,8 @@ Peers::Peers(reactor::Loop& loop, const drivers::config::Loaded& config, std::st
       connection_(loop, redis, {[this] { report(); }, {}}, std::random_device{}(),
                   drivers::redis::Voice::silent),
       replication_(loop, connection_),
-      mirror_(loop, connection_, keys_, config.drivers.state_dir, holder.lease_value()),
-      energy_(connection_, keys_, config.drivers.state_dir, holder.name()),
+      mirror_(loop, connection_, disk, keys_, config.drivers.state_dir, holder.lease_value()),
+      energy_(connection_, disk, keys_, config.drivers.state_dir, holder.name()),
       timer_(loop, [this] { report(); }),
       confirmed_at_(loop.now()) {
   const auto saved = reactor::read_file(config.drivers.state_dir + kKeepOff);
@@ -108,9 +110,11 @@ void Peers::look_at_self() {
 
 // After a power cut, this controller may start long before Redis does.
 void Peers::note_keep_off(const Hosts& hosts) {
-  if (std::exchange(last_keep_off_, hosts) != hosts && shares())
-    static_cast<void>(drivers::os::write_private_file(config_.drivers.state_dir + kKeepOff,
-                                                      actors::json_text(hosts)));
+  if (std::exchange(last_keep_off_, hosts) == hosts || !shares()) return;
+  disk_.save("the list of hosts that must stay off",
+             [file = config_.drivers.state_dir + kKeepOff, text = actors::json_text(hosts)] {
+               return drivers::os::write_private_file(file, text);
+             });
 }
 
 std::vector<drivers::redis::HostPort> Peers::proxies() const {
@@ -143,8 +147,10 @@ void Peers::push() {
 
 void Peers::flush(std::function<void()> done) {
   if (!shares()) return done();
-  if (is_leader()) push();
-  connection_.command({"PING"}, [done = std::move(done)](const auto&) { done(); });
+  disk_.then([this, done = std::move(done)] {  // the mirror reads the files
+    if (is_leader()) push();
+    connection_.command({"PING"}, [done](const auto&) { done(); });
+  });
 }
 
 const Peer* Peers::leader() const {

@@ -17,9 +17,9 @@ class Peers {
 
   /// `config` is from `config_file`, and must outlive this object. `address`: of our proxy, or
   /// empty.
-  Peers(reactor::Loop& loop, const drivers::config::Loaded& config, std::string config_file,
-        const drivers::redis::Holder& holder, const drivers::redis::Endpoint& redis,
-        std::string address);
+  Peers(reactor::Loop& loop, drivers::os::DiskQueue& disk, const drivers::config::Loaded& config,
+        std::string config_file, const drivers::redis::Holder& holder,
+        const drivers::redis::Endpoint& redis, std::string address);
 
   /// `heard` is called after each attempt to report, about four times a second.
   void watch(std::function<void()> heard) { heard_ = std::move(heard); }
@@ -71,6 +71,7 @@ class Peers {
   bool shares() const { return !config_.drivers.redis.url.empty(); }
 
   reactor::Loop& loop_;
+  drivers::os::DiskQueue& disk_;
   const drivers::config::Loaded& config_;
   const std::string config_file_;
   const drivers::redis::Keys keys_;

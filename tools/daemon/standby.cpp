@@ -56,7 +56,10 @@ void Standby::end(reactor::Result<bool> outcome) {
 void Standby::reload() {
   const auto read = drivers::config::load(config_file_);
   const auto* faults = std::get_if<drivers::config::Faults>(&read);
-  if (faults == nullptr) drivers::os::start_again();
+  if (faults == nullptr) {
+    daemon_.disk().wait();
+    drivers::os::start_again();
+  }
   static_cast<void>(daemon_.admit_hosts(drivers::redis::Missing::skip));  // a host may be removed
   drivers::log::error("{} has faults, so nemuri keeps the old settings and hosts; {}", config_file_,
                       to_text(*faults, config_file_, "; "));
