@@ -54,6 +54,7 @@ nemuri_tests(actors experiments views)
 target_sources(actors_tests PRIVATE actors/fixture.cpp actors/sim_cloud.cpp)
 # Their events and facts name the fields that matter to the case.
 target_compile_options(actors_tests PRIVATE -Wno-missing-field-initializers)
+nemuri_tests(stored actors)
 nemuri_tests(config drivers_config)
 nemuri_tests(workload)
 target_sources(workload_tests PRIVATE ${CMAKE_SOURCE_DIR}/tools/dev/workload/workload.cpp

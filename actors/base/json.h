@@ -4,6 +4,9 @@
 // malformed. Unknown keys are ignored, because another version of nemuri may have written them.
 // Integers only, no floats.
 //
+// Records that outlive an upgrade are read with from_stored_text(), for which a missing key is no
+// fault.
+//
 // This header does not include the JSON library, which takes seconds to compile. Include
 // <nlohmann/json.hpp> only where you work with a tree.
 #pragma once
@@ -35,6 +38,7 @@ auto to_json(const T& value) {
 struct JsonValue {
   enum Type : char { other, boolean, integer, string, array, object } type = other;
   std::string_view body;
+  bool is_stored = false;  ///< it is part of a stored record; see from_stored_text()
   /// The items of an array. For an object: key, value, key, value, and so on.
   std::vector<JsonValue> children() const;
 };
@@ -45,6 +49,8 @@ class ParsedJson {
  public:
   explicit ParsedJson(std::string_view text);
   JsonValue tree() const;
+  /// The same, but its readers accept missing keys; see from_stored_text().
+  JsonValue stored_tree() const;
 
  private:
   std::string buffer_;
@@ -57,12 +63,14 @@ class Reader {
   Reader& operator()(const char* key, T& value);
   /// True if all requested keys were present and valid.
   bool complete() const { return ok_; }
+  /// True if at least one requested key was present.
+  bool found_any() const { return found_any_; }
 
  private:
   /// Returns the key's value. Null: the key is missing, or an earlier key was wrong.
   const JsonValue* find(const char* key, bool optional);
 
-  bool ok_;
+  bool ok_, is_stored_, found_any_ = false;
   std::vector<JsonValue> members_;
 };
 
@@ -209,6 +217,26 @@ Reader& Reader::operator()(const char* key, T& value) {
 template <class T>
 bool from_json_text(std::string_view text, T& value) {
   return from_json(ParsedJson{text}.tree(), value);
+}
+
+/// Reads a record that any earlier release may have stored. That release did not know the fields
+/// that came later, so a field whose key is missing keeps its default, at any depth. Returns false
+/// for a wrong value, and for an object that has none of the keys. Then do not use `value`.
+///
+/// So a stored struct may gain fields, if each default means "as before". It must never rename a
+/// key or an enumerator, or change a type. tests/cli/upgrade_test.py guards that.
+template <class T>
+bool from_stored_text(std::string_view text, T& value) {
+  const ParsedJson parsed{text};
+  const JsonValue tree = parsed.stored_tree();
+  value = T{};
+  if constexpr (fields_detail::Described<T>) {
+    Reader reader{tree};
+    T::fields(reader, value);
+    return reader.complete() && reader.found_any();
+  } else {
+    return from_json(tree, value);
+  }
 }
 
 }  // namespace actors

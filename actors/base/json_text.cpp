@@ -77,11 +77,19 @@ JsonValue ParsedJson::tree() const {
   return first_value(buffer_);
 }
 
+JsonValue ParsedJson::stored_tree() const {
+  JsonValue out = tree();
+  out.is_stored = true;
+  return out;
+}
+
 std::vector<JsonValue> JsonValue::children() const {
   std::vector<JsonValue> out;
   if (type != array && type != object) return out;
-  for (std::size_t at = 0; at < body.size(); at += kValueHeader + out.back().body.size())
+  for (std::size_t at = 0; at < body.size(); at += kValueHeader + out.back().body.size()) {
     out.push_back(first_value(body.substr(at)));
+    out.back().is_stored = is_stored;
+  }
   return out;
 }
 
@@ -110,14 +118,18 @@ void Writer::end() {
   out_ += '}';
 }
 
-Reader::Reader(const JsonValue& in) : ok_(in.type == JsonValue::object), members_(in.children()) {}
+Reader::Reader(const JsonValue& in)
+    : ok_(in.type == JsonValue::object), is_stored_(in.is_stored), members_(in.children()) {}
 
 const JsonValue* Reader::find(const char* key, bool optional) {
   if (!ok_) return nullptr;
   const std::string_view wanted{key};
-  for (std::size_t end = members_.size(); end > 0; end -= 2)  // the last of equal keys counts
-    if (members_[end - 2].body == wanted) return &members_[end - 1];
-  ok_ = optional;
+  for (std::size_t end = members_.size(); end > 0; end -= 2) {  // the last of equal keys counts
+    if (members_[end - 2].body != wanted) continue;
+    found_any_ = true;
+    return &members_[end - 1];
+  }
+  ok_ = optional || is_stored_;
   return nullptr;
 }
 

@@ -59,6 +59,14 @@ void Controller::save(const ports::Writes& writes) {
   if (!writes.empty()) commit(writes);
 }
 
+std::optional<Inhibitor> Controller::set_unreadable_aside(const ports::Tables& loaded) {
+  const tables::Unreadable found = tables::find_unreadable(loaded, loop_.now(), since_1970());
+  save(found.writes);
+  for (const std::string& text : found.reports)
+    if (setup_.damaged) setup_.damaged(text);
+  return found.pause;
+}
+
 // Cleans all texts from outside here: those of hosts, guests, libvirt and commands.
 void Controller::put(Input input) {
   if (!std::holds_alternative<input::NewSettings>(input) &&
@@ -166,7 +174,8 @@ void Controller::write_backlog() {
 void Controller::commit(const Result<ports::Writes>& writes, ports::Done<Unit> done) {
   if (!writes.ok()) return done(writes.error());
   for (const auto& [table, key, text, is_durable] : writes.value()) {
-    if (table == Table::definitions || table == Table::snapshots) continue;
+    if (table == Table::definitions || table == Table::snapshots || table == Table::damaged)
+      continue;
     saved_[table].erase(key);
     if (text) saved_[table][key] = table == Table::histories ? "" : *text;
   }
@@ -176,6 +185,10 @@ void Controller::commit(const Result<ports::Writes>& writes, ports::Done<Unit> d
 void Controller::settings_changed(Settings settings, std::string difference,
                                   const ports::Rows& records) {
   setup_.settings = std::move(settings);
+  if (leading_) {  // otherwise leading() gets the same records
+    const auto pause = set_unreadable_aside({{Table::hosts, records}});
+    if (pause) put(input::InhibitAsked{*pause});
+  }
   put(input::NewSettings{setup_.settings, std::move(difference),
                          tables::records(records, since_1970())});
 }
@@ -250,6 +263,10 @@ void Controller::stats(ports::StatsBatch&& batch) {
 void Controller::leading(ports::Leadership lead) {
   leading_ = true;
   saved_ = std::move(lead.tables);
+  // After an interruption, we know more than the other tables do.
+  const auto pause = has_led_
+                         ? set_unreadable_aside({{Table::migrations, saved_[Table::migrations]}})
+                         : set_unreadable_aside(saved_);
   write_backlog();
   for (const VmId& vm : std::exchange(to_drop_, {}))
     carry_out(effect::DropDefinition{vm});
@@ -271,6 +288,7 @@ void Controller::leading(ports::Leadership lead) {
   for (auto& [vm, text] : saved_[Table::histories])
     text = std::string{};  // only the keys are needed from now on
   put(std::move(event));
+  if (pause) put(input::InhibitAsked{*pause});
   if (winding_down_) wind_down();
 }
 

@@ -42,6 +42,8 @@ struct ControllerSetup {
   std::function<void(const Change&)> changed{};  ///< cheaper than `tail`; may be empty
   std::function<Duration()> utc_offset{};        ///< of the local time now; empty: 0
   PolicyFactory policies = make_policy;
+  /// Tells people that a saved record could not be read; may be empty.
+  std::function<void(const std::string&)> damaged{};
 };
 
 class Controller final : public ports::HypervisorListener, public ports::StoreListener {
@@ -59,7 +61,7 @@ class Controller final : public ports::HypervisorListener, public ports::StoreLi
   void command(Input input) { commands({std::move(input)}); }
   /// Handles several commands in one turn.
   void commands(std::vector<Input> inputs);
-  /// Succeeds when the journal has all earlier commands, and this controller still leads.
+  /// Succeeds when the store has saved all earlier commands, and this controller still leads.
   void confirm(ports::Done<reactor::Unit> done) { ports_.store.commit({}, std::move(done)); }
   /// Polls the VM on this host, gives the answer a turn, and reads its definition.
   void refresh(const HostId& host, const VmId& vm, const std::function<void()>& done);
@@ -96,6 +98,8 @@ class Controller final : public ports::HypervisorListener, public ports::StoreLi
   void report_unread_samples();
   void set_clock();
   void save_histories();
+  /// Returns the pause that the loss of these rows calls for, if any.
+  std::optional<Inhibitor> set_unreadable_aside(const ports::Tables& loaded);
   void save(const ports::Writes& writes);
   void put(Input input);
   void keep(JournalEntry entry);

@@ -37,7 +37,7 @@ class FieldReader {
   template <class T>
   void json(std::string_view name, T& value) {
     const std::string* text = find(name);
-    if (text && !from_json_text(*text, value)) fail(name);
+    if (text && !from_stored_text(*text, value)) fail(name);
   }
 
   void fail(std::string_view name) {
@@ -86,12 +86,14 @@ Result<JournalEntry> read_entry(const ports::JournalFields& fields) {
   JournalEntry entry;
   std::int64_t version = 0, t = 0, wall = 0;
   in.number("v", version);
+  if (in.wrong().empty() && version != kJournalFormat)
+    return Error{Errc::refused, "this journal has the format " + std::to_string(version) +
+                                    "; replay it with the version of nemuri that wrote it"};
   in.number("turn", entry.turn);
   in.number("t_ms", t);
   in.number("wall_ms", wall);
   const std::string* kind = in.find("kind");
-  if (version != kJournalFormat || !kind || !fields_detail::from_text(*kind, entry.kind))
-    in.fail("kind");
+  if (!kind || !fields_detail::from_text(*kind, entry.kind)) in.fail("kind");
   if (const std::string* run = in.find("run")) entry.run = *run;
   if (const std::string* by = in.find("version")) entry.version = *by;
   entry.t = reactor::Instant{Duration{t}};

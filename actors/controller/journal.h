@@ -10,7 +10,9 @@
 
 namespace actors {
 
-/// Increase this when earlier entries can no longer be read or replayed.
+/// The layout of an entry, as nemuri 1.0.0 wrote it. New fields, inputs, effects and reasons need
+/// no new number, because entries are read with from_stored_text(). Journals of this format must
+/// stay readable, so no input, effect or reason may lose its name.
 inline constexpr std::int64_t kJournalFormat = 6;
 
 enum class EntryKind {
@@ -38,7 +40,8 @@ struct JournalEntry {
 };
 
 ports::JournalFields to_fields(JournalEntry entry);
-/// Does not parse the state. Errors: malformed, naming the field.
+/// Does not parse the state. Errors: malformed, naming the field; refused (another
+/// format).
 reactor::Result<JournalEntry> read_entry(const ports::JournalFields& fields);
 
 /// Counts turns and decides what gets an entry.

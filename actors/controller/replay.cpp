@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "actors/base/json_text.h"
+#include "actors/base/json.h"
 
 namespace actors {
 
@@ -19,6 +19,10 @@ std::optional<Difference> compare(std::int64_t turn, const char* what,
       return Difference{turn, std::string{what} + " " + std::to_string(i + 1), there, here};
   }
   return std::nullopt;
+}
+
+reactor::Result<std::unique_ptr<Reconciler>> restore_stored(const std::string& state) {
+  return Reconciler::restore(ParsedJson{state}.stored_tree());
 }
 
 }  // namespace
@@ -40,7 +44,7 @@ reactor::Result<std::optional<Difference>> Replay::begin(const JournalEntry& ent
     if (holes_ > 0) ++passed_over_;
     return std::optional<Difference>{};
   }
-  auto restored = Reconciler::restore(*entry.state);
+  auto restored = restore_stored(*entry.state);
   if (!restored.ok()) return restored.error();
   reconciler_ = std::move(restored).value();
   last_turn_ = entry.turn;
@@ -82,11 +86,20 @@ std::optional<Difference> Replay::run(const JournalEntry& entry) {
   return compare(entry.turn, "effect", entry.effects, turn.effects);
 }
 
+// A state from an earlier release lacks the fields that came later. It cannot be compared, so the
+// replay continues from that state.
 std::optional<Difference> Replay::compare_state(const JournalEntry& entry) {
-  ++states_;
+  const std::string there = entry.state.value_or("");
   std::string here = reconciler_->snapshot();
-  if (entry.state == here) return std::nullopt;
-  return Difference{entry.turn, "state", entry.state.value_or(""), std::move(here)};
+  if (there == here) {
+    ++states_;
+    return std::nullopt;
+  }
+  auto restored = restore_stored(there);
+  const bool lacks_fields = restored.ok() && !Reconciler::restore(there).ok();
+  if (!lacks_fields) return Difference{entry.turn, "state", there, std::move(here)};
+  reconciler_ = std::move(restored).value();
+  return std::nullopt;
 }
 
 }  // namespace actors

@@ -37,7 +37,7 @@ bool Controller::prepares(const MigrationId& id) const {
 void Controller::read_snapshots(const VmId& vm, const ports::Done<VmSnapshots>& done) {
   const auto parse = [vm, done](const Result<std::optional<std::string>>& text) {
     if (!text.ok()) return done(text.error());
-    if (VmSnapshots out; from_json_text(text.value().value_or("[]"), out)) return done(out);
+    if (VmSnapshots out; from_stored_text(text.value().value_or("[]"), out)) return done(out);
     done(Error{Errc::malformed,
                "snapshots:" + vm.text() + " in Redis is damaged; see docs/failures.md"});
   };

@@ -11,7 +11,18 @@
 
 namespace actors::tables {
 
-// These skip rows that do not parse. A host without a record is tested again.
+/// What a controller does about rows that it cannot read.
+struct Unreadable {
+  /// Move each row to Table::damaged, where no new record overwrites it, and save the pause.
+  ports::Writes writes;
+  std::vector<std::string> reports;  ///< for people: what is lost, and what to do
+  /// Set if a row may have held a maintenance or an inhibitor. Only the operator knows what that
+  /// forbade, so the pool waits for them.
+  std::optional<Inhibitor> pause;
+};
+Unreadable find_unreadable(const ports::Tables& tables, reactor::Instant now, Duration ahead);
+
+// These leave out the rows that find_unreadable() reports.
 input::HostRecords records(const ports::Rows& hosts, Duration ahead);
 std::vector<ports::SavedMigration> moves(const ports::Rows& migrations);
 LoadHistories histories(const ports::Rows& rows);

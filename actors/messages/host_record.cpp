@@ -136,7 +136,7 @@ std::string SavedHost::to_text(Duration ahead) const {
 
 std::optional<SavedHost> SavedHost::read(std::string_view text, Duration ahead) {
   SavedHost out;
-  if (!from_json_text(text, out)) return std::nullopt;
+  if (!from_stored_text(text, out)) return std::nullopt;
   out.record.shift(-ahead);
   return out;
 }

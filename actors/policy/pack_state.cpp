@@ -9,7 +9,7 @@ std::string Pack::state() const {
 }
 
 bool Pack::restore(std::string_view state) {
-  return from_json_text(state, *this) && next_drain_ >= 0;
+  return from_json(ParsedJson{state}.stored_tree(), *this) && next_drain_ >= 0;
 }
 
 }  // namespace actors

@@ -66,14 +66,15 @@ struct SavedMigration {
 
 /// Each table maps keys to texts. Unless noted, the key is a VM's UUID.
 enum class Table {
-  hosts,             ///< host name -> HostRecord
-  pool,              ///< "pause" -> the end of the pause; "repair" -> SavedRepair
-  migrations,        ///< SavedMigration
-  definitions,       ///< XML; has the same keys as `migrations`
+  hosts,        ///< host name -> HostRecord
+  pool,         ///< "inhibitor ID" -> Inhibitor; "repair" -> SavedRepair; "reboot" -> RebootPlan
+  migrations,   ///< SavedMigration
+  definitions,  ///< XML; has the same keys as `migrations`
   snapshot_sources,  ///< the host from which the VM's snapshots came
   snapshots,         ///< VmSnapshots; has the same keys as `snapshot_sources`
   histories,         ///< LoadHistory
-  holds              ///< until when the policy may not move the VM
+  holds,             ///< until when the policy may not move the VM
+  damaged            ///< "TIME:TABLE:KEY" -> a row of another table that could not be read
 };
 using Rows = std::map<std::string, std::string>;
 using Tables = std::map<Table, Rows>;
@@ -89,7 +90,7 @@ using Writes = std::vector<Write>;
 /// What a controller learns when it begins to lead.
 struct Leadership {
   std::int64_t epoch = 0;
-  Tables tables{};  ///< without `definitions` and `snapshots`, which are long
+  Tables tables{};  ///< without `definitions`, `snapshots` and `damaged`
 };
 
 class StoreListener {

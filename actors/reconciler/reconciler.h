@@ -23,6 +23,8 @@
 
 namespace actors {
 
+struct JsonValue;
+
 class Reconciler {
  public:
   /// `settings.policy` must be one that `policies` knows.
@@ -47,6 +49,7 @@ class Reconciler {
   std::string snapshot() const;  ///< JSON
   /// Restores a reconciler from the result of snapshot(). Errors: malformed.
   static reactor::Result<std::unique_ptr<Reconciler>> restore(std::string_view snapshot);
+  static reactor::Result<std::unique_ptr<Reconciler>> restore(const JsonValue& snapshot);
 
  private:
   Reconciler();

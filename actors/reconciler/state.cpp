@@ -28,9 +28,12 @@ std::string Reconciler::snapshot() const {
 }
 
 reactor::Result<std::unique_ptr<Reconciler>> Reconciler::restore(std::string_view snapshot) {
-  const ParsedJson parsed{snapshot};
+  return restore(ParsedJson{snapshot}.tree());
+}
+
+reactor::Result<std::unique_ptr<Reconciler>> Reconciler::restore(const JsonValue& snapshot) {
   std::unique_ptr<Reconciler> reconciler{new Reconciler};
-  Reader in{parsed.tree()};
+  Reader in{snapshot};
   fields(in, *reconciler);
   std::string policy;
   in("policy", policy);

@@ -32,7 +32,7 @@ reactor::Result<Members> read_members(const std::string& state_dir,
     if (!text.ok()) continue;  // the host was removed just now
     Member member;
     TextFault fault = bad_name(name);
-    if (!fault && !actors::from_json_text(text.value(), member)) fault = "the file is damaged";
+    if (!fault && !actors::from_stored_text(text.value(), member)) fault = "the file is damaged";
     if (!fault) fault = fault_of(member);
     if (!fault)
       out.emplace(name, std::move(member));
@@ -48,7 +48,7 @@ reactor::Result<Members> read_members(const std::string& state_dir,
 std::vector<std::string> revoked_keys(const std::string& state_dir) {
   std::vector<std::string> out;
   const auto text = reactor::read_file(state_dir + kRevoked);
-  if (!text.ok() || !actors::from_json_text(text.value(), out)) out.clear();
+  if (!text.ok() || !actors::from_stored_text(text.value(), out)) out.clear();
   return out;
 }
 

@@ -22,15 +22,7 @@ namespace {
 
 std::optional<KeptDefinition> read_definition(const std::string& path) {
   const auto text = reactor::read_file(path);
-  const std::size_t end = text.ok() ? text.value().find('\n') : std::string::npos;
-  KeptDefinition out;
-  if (end == std::string::npos || !actors::from_json_text(text.value().substr(0, end), out))
-    return std::nullopt;
-  out.xml = text.value().substr(end + 1);
-  auto summary = xml::summary_of(out.xml);
-  if (!summary) return std::nullopt;
-  out.summary = *std::move(summary);
-  return out;
+  return text.ok() ? parse_definition(text.value()) : std::nullopt;
 }
 
 std::string file_text(const KeptDefinition& definition) {
@@ -42,6 +34,17 @@ std::size_t cost_of(const KeptDefinition& definition) {
 }
 
 }  // namespace
+
+std::optional<KeptDefinition> parse_definition(std::string_view text) {
+  const std::size_t end = text.find('\n');
+  KeptDefinition out;
+  if (end == text.npos || !actors::from_stored_text(text.substr(0, end), out)) return std::nullopt;
+  out.xml = text.substr(end + 1);
+  auto summary = xml::summary_of(out.xml);
+  if (!summary || out.host.text.empty()) return std::nullopt;
+  out.summary = *std::move(summary);
+  return out;
+}
 
 DefinitionFolder::DefinitionFolder(os::DiskQueue& disk, std::string folder)
     : disk_(disk), folder_(std::move(folder)) {

@@ -6,6 +6,9 @@
 
 namespace drivers::local {
 
+/// Reads the text of such a file. None: it is damaged.
+std::optional<actors::ports::KeptDefinition> parse_definition(std::string_view text);
+
 class DefinitionFolder final : public actors::ports::Definitions {
  public:
   /// Each definition counts as at least kMinBytes, so a host has at most 2048 of them.

@@ -53,6 +53,7 @@ class Keys {
     return prefix_ + "certificate:" + host.text;
   }
   std::string definition(const std::string& vm) const { return prefix_ + "domain:" + vm; }
+  std::string damaged(const std::string& row) const { return prefix_ + "damaged:" + row; }
   std::string snapshots() const { return prefix_ + "snapshots"; }
   std::string snapshots(const std::string& vm) const { return snapshots() + ":" + vm; }
 

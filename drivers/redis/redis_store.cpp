@@ -72,6 +72,7 @@ std::string key_of(const Keys& keys, Table table, const std::string& row = {}) {
     case Table::histories: return keys.histories();
     case Table::holds: return keys.holds();
     case Table::snapshots: return keys.snapshots(row);
+    case Table::damaged: return keys.damaged(row);
   }
   return {};
 }

@@ -29,7 +29,7 @@ return out)";
 Roster roster_of(const std::vector<Value>& items) {
   Roster out{holder_of(items.at(0).text), items.at(1).text, {}};
   for (std::size_t i = 2; i < items.size(); ++i)
-    if (Peer peer; actors::from_json_text(items[i].text, peer)) out.peers.push_back(peer);
+    if (Peer peer; actors::from_stored_text(items[i].text, peer)) out.peers.push_back(peer);
   std::ranges::sort(out.peers, {}, &Peer::name);
   return out;
 }

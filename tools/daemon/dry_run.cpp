@@ -94,13 +94,17 @@ std::optional<DryRunReport> DryRun::view() const {
 std::optional<BothSavings> read_savings(const std::string& state_dir) {
   std::string text;
   std::getline(std::ifstream{savings_file(state_dir)}, text);
+  return parse_savings(text);
+}
+
+std::optional<BothSavings> parse_savings(std::string_view text) {
   BothSavings out;
   const auto in_range = [](const experiments::Savings& one) {
     const auto [min, max] =
         std::minmax({one.since.count(), one.covered.count(), one.all_awake_j, one.used_j});
     return min >= 0 && max < 1LL << 52;
   };
-  if (!actors::from_json_text(text, out) || !in_range(out.without) || !in_range(out.with))
+  if (!actors::from_stored_text(text, out) || !in_range(out.without) || !in_range(out.with))
     return std::nullopt;
   return out;
 }

@@ -93,6 +93,8 @@ class DryRun {
   reactor::Timer timer_;
 };
 
+/// Reads the text of energy/dry-run.json. None: it is damaged.
+std::optional<BothSavings> parse_savings(std::string_view text);
 /// The figures of the pool's dry run. None: there is no dry run, or its file is damaged.
 std::optional<BothSavings> read_savings(const std::string& state_dir);
 /// For `nemuri energy --json` and the live page.

@@ -111,7 +111,8 @@ actors::ControllerSetup Leader::setup() {
               },
           .alert = [this](const std::string& line,
                           auto done) { daemon_.alert_command().tell(line, std::move(done)); },
-          .utc_offset = utc_offset};
+          .utc_offset = utc_offset,
+          .damaged = [this](const std::string& text) { daemon_.report({{text, true}}); }};
 }
 
 void Leader::publish(const api::TailLine& change) {

@@ -52,7 +52,8 @@ Peers::Peers(reactor::Loop& loop, drivers::os::DiskQueue& disk,
       timer_(loop, [this] { report(); }),
       confirmed_at_(loop.now()) {
   const auto saved = reactor::read_file(config.drivers.state_dir + kKeepOff);
-  if (saved.ok() && !actors::from_json_text(saved.value(), last_keep_off_)) last_keep_off_.clear();
+  if (saved.ok() && !actors::from_stored_text(saved.value(), last_keep_off_))
+    last_keep_off_.clear();
   timer_.start(kReportEvery, kReportEvery);
 }
 

@@ -38,7 +38,8 @@ std::string down_file(const Loaded& config) {
 std::optional<Sent> read_down(const Loaded& config) {
   const auto text = reactor::read_file(down_file(config));
   Sent out;
-  return text.ok() && actors::from_json_text(text.value(), out) ? std::optional{out} : std::nullopt;
+  return text.ok() && actors::from_stored_text(text.value(), out) ? std::optional{out}
+                                                                  : std::nullopt;
 }
 
 void send_alert(drivers::local::ExecAlert& command, const Loaded& config, actors::Alert alert,

@@ -7,7 +7,10 @@
 #include <set>
 
 #include "actors/base/json.h"
+#include "drivers/config/members.h"
+#include "drivers/local/definition_folder.h"
 #include "reactor/fd.h"
+#include "tools/daemon/dry_run.h"
 
 namespace tools::daemon {
 
@@ -33,11 +36,21 @@ std::size_t if_agent_secret(std::string_view text) {
   constexpr std::size_t kShortest = 128;  // see drivers::redis::own_secret()
   return text.size() >= kShortest ? if_text(text) : 0;
 }
-std::size_t if_json(std::string_view text) {
-  return actors::ParsedJson{text}.tree().type == actors::JsonValue::other ? 0 : if_text(text);
+std::size_t if_list_of_texts(std::string_view text) {
+  std::vector<std::string> list;
+  return actors::from_stored_text(text, list) ? if_text(text) : 0;
+}
+std::size_t if_member(std::string_view text) {
+  drivers::Member member;
+  const bool is_valid =
+      actors::from_stored_text(text, member) && !drivers::config::fault_of(member);
+  return is_valid ? if_text(text) : 0;
+}
+std::size_t if_savings(std::string_view text) {
+  return parse_savings(text) ? if_text(text) : 0;
 }
 std::size_t if_definition(std::string_view text) {
-  return if_ends_with(text, "</domain>");
+  return drivers::local::parse_definition(text) ? if_text(text) : 0;
 }
 std::size_t whole_lines(std::string_view text) {
   return text.substr(0, text.find('\0')).rfind('\n') + 1;
@@ -62,16 +75,18 @@ constexpr auto kFileKinds = std::to_array<FileKind>({
     {"secrets/agent-*", if_agent_secret, Repair::replace,
      "this host cannot report; repeat `nemuri host add` for it"},
     {"secrets/controller", if_text, Repair::cut, "nemuri's own Redis gets a new password"},
-    {"hosts/*.json", if_json, Repair::restore,
+    {"hosts/*.json", if_member, Repair::restore,
      "this host has left the pool; switch it on, and repeat `nemuri host add` for it"},
     {"pki/*.pem", if_pem, Repair::restore, "TLS to libvirt may fail; restore it from your backup"},
-    {"pki/revoked.json", if_json, Repair::restore,
+    {"pki/revoked.json", if_list_of_texts, Repair::restore,
      "removed hosts may get access again; restore it from your backup"},
     {"bmc.secret", if_text, Repair::restore,
      "no BMC can wake its host; repeat `nemuri init --bmc-user USER --bmc-password-file FILE`"},
-    {"definitions/*", if_definition, Repair::cut,
+    {"definitions/*", if_definition, Repair::replace,
      "`nemuri recover` lacks this VM's definition until its host answers"},
-    {"energy/dry-run.json", if_json, Repair::cut, "the dry run counts its savings from now on"},
+    {"keep-off.json", if_list_of_texts, Repair::cut,
+     "nemuri may wake hosts in maintenance if Redis does not answer"},
+    {"energy/dry-run.json", if_savings, Repair::cut, "the dry run counts its savings from now on"},
     {"energy/*.csv", whole_lines, Repair::cut, "the energy of its last minutes is lost"},
 });
 

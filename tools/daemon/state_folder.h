@@ -1,5 +1,6 @@
 // Checks the controller's own files before it starts. Most are replaced atomically, so a power cut
-// damages them only if the disk lies about its cache. Redis' files: drivers/redis/damage.h.
+// damages them only if the disk lies about its cache. A record counts as damaged if its reader
+// would refuse it, so that no reader skips one in silence. Redis' files: drivers/redis/damage.h.
 #pragma once
 
 #include "drivers/redis/damage.h"
