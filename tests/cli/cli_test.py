@@ -86,13 +86,12 @@ class Usage(unittest.TestCase):
         self.assertEqual(settings["window"]["default"], "10s")
         self.assertIn("hosts[].wake[].wol.mac", settings)
 
-    def test_replay_skips_the_entries_of_an_earlier_version(self):
-        with open(os.path.join(os.path.dirname(__file__), "../fuzz/corpus/journal/turns"), encoding="utf-8") as new, \
-                tempfile.NamedTemporaryFile("w") as both:
-            print('{"journal":{"v":"1","kind":"turn","changes":"[1]"}}', new.read(), sep="\n", end="", file=both, flush=True)
-            done = nemuri("replay", "--file", both.name, "--tail")
-        self.assertIn("an earlier version", done.stderr)
-        self.assertIn("waking -> awake", done.stdout)
+    def test_replay_refuses_a_journal_of_another_format(self):
+        with tempfile.NamedTemporaryFile("w") as journal:
+            print('{"journal":{"v":"999","kind":"turn","changes":"[1]"}}', file=journal, flush=True)
+            done = nemuri("replay", "--file", journal.name, "--tail")
+        self.assertEqual(done.returncode, 1)
+        self.assertIn("has the format 999; replay it with the version of nemuri that wrote it", done.stderr)
 
     def test_version(self):
         for word in ("--version", "version"):

@@ -44,7 +44,6 @@ class ChosenEntries {
   }
 
   std::int64_t count = 0;
-  std::int64_t outdated = 0;       ///< entries that an earlier version wrote
   std::set<std::string> left_out;  ///< the ids of earlier runs
 
  private:
@@ -52,10 +51,8 @@ class ChosenEntries {
     const bool is_other = !run_.empty() && entry.field("run") != run_;
     if (is_other) left_out.insert(entry.field("run"));
     if (is_other) return false;
-    const bool is_old =
-        actors::to_number(entry.field("v"), 1, actors::kJournalFormat - 1).has_value();
-    ++(is_old ? outdated : count);
-    return !is_old;
+    ++count;
+    return true;
   }
 
   static Result<std::optional<JournalEntry>> read(StoredEntry stored, bool is_complete) {
@@ -115,10 +112,6 @@ void say_identical(const actors::Replay& replay, const ChosenEntries& runs, bool
 }
 
 void say_left_out(const ChosenEntries& entries, bool json) {
-  if (entries.outdated > 0)
-    fmt::print(stderr,
-               "nemuri replay: skipped {} entries that an earlier version of nemuri wrote\n",
-               entries.outdated);
   if (const std::size_t runs = entries.left_out.size(); runs > 0 && !json)
     fmt::print(
         "this replay leaves out {} earlier run{} of the controller; --all replays every run\n",
@@ -138,7 +131,6 @@ int print_tail(JournalSource& source, const TailOptions& options) {
     for (const actors::Change& change : next.value()->changes)
       print(api::answer_line(tail_line(*next.value(), change)));
   }
-  say_left_out(entries, options.json);
   if (any || options.vm.empty()) return 0;
   return fail("replay", "the journal has no line about a VM '" + options.vm + "'");
 }
