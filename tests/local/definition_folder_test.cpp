@@ -103,6 +103,16 @@ TEST_CASE_FIXTURE(
   drain();
 }
 
+TEST_CASE_FIXTURE(Disk, "definitions: the file that nemuri 1.0.0 wrote is read") {
+  const DefinitionFolder stored{disk, NEMURI_SOURCE_DIR "/tests/cli/state_1.0.0/state/definitions"};
+  REQUIRE(stored.all().size() == 1);
+  const KeptDefinition& kept = stored.all().begin()->second;
+  CHECK(kept.host == HostId{"h1"});
+  CHECK(kept.name == "test");
+  CHECK(kept.runs);
+  CHECK(kept.summary.vcpus == 2);
+}
+
 TEST_CASE("definitions: the summary names the disks, and what stays on the host") {
   const auto of = [](const std::string& more) { return from_host("h1", {1, 1}, more).summary; };
   const DefinitionSummary plain =
