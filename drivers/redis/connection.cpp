@@ -72,6 +72,7 @@ Connection::Connection(reactor::Loop& loop, Endpoint endpoint, ConnectionEvents 
       retry_(loop, [this] { attempt(); }),
       settle_(loop, [this] { settle(); }),
       looks_(loop, [this] { look(); }),
+      redirect_(endpoint_.first_try),
       down_since_(loop.now()),
       looked_(loop.now()),
       asked_(loop.now()),
@@ -91,6 +92,7 @@ void Connection::guide(Connection& follower) {
 }
 
 void Connection::attempt() {
+  attempt_began_ = loop_.now();
   if (!endpoint_.unix_path.empty()) return connect({});
   if (guide_ != nullptr && guide_->up()) redirect_ = guide_->server_;
   redirected_ = redirect_.has_value();
@@ -272,7 +274,15 @@ void Connection::give_up(std::string why) {
   if (!starting && !refusal_said_) say(why_, outage_said_);
   fail_all();
   settle_.start(Duration::zero());
-  retry_.start(backoff_.pause());
+  retry_.start(next_pause());
+}
+
+// The time in which a silent server kept us waiting counts as the pause, if the next attempt goes
+// to another server. During a failover, several such attempts follow each other.
+Duration Connection::next_pause() {
+  const Duration pause = backoff_.pause();
+  if (tell_down_ || endpoint_.servers.size() < 2) return pause;
+  return std::max(pause - (loop_.now() - attempt_began_), Duration::zero());
 }
 
 void Connection::fail_all() {

@@ -119,6 +119,7 @@ class Connection {
   void received(std::string_view bytes);
   void answered(const redisReply* reply);
   void give_up(std::string why);
+  reactor::Duration next_pause();
   void fail_all();
   void say(const std::string& why, bool& said);
   void settle();
@@ -148,7 +149,7 @@ class Connection {
   HostPort refused_by_;  ///< its refusal of our login stays in `why_`, while other servers fail
   bool outage_said_ = false;   ///< logged that Redis is gone
   bool refusal_said_ = false;  ///< logged that Redis answers, but refuses the login
-  reactor::Instant down_since_;
+  reactor::Instant down_since_, attempt_began_{};
   reactor::Instant looked_;  ///< when look() ran last
   reactor::Instant asked_;   ///< when the wait for the next answer began
   reactor::Instant heard_;   ///< when bytes arrived last, even a part of an answer

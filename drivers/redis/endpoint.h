@@ -1,6 +1,7 @@
 // The addresses of a Redis, and how to log in there.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -33,6 +34,8 @@ struct Endpoint {
   std::string password_file;     ///< mode 0600; read at each attempt, so it may appear later
   std::string password{};        ///< used if `password_file` is empty
   Trust trust = Trust::network;  ///< not used for a unix socket
+  /// The server that probably has the pool. The first attempt goes straight there.
+  std::optional<HostPort> first_try{};
 };
 
 /// Parses "unix:/PATH", or a list "HOST:PORT,..." after one of these schemes:

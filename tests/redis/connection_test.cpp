@@ -203,6 +203,30 @@ TEST_CASE("connection: server hangs: noticed within 3 s, comes back when it goes
   CHECK(run_until(loop, [&] { return connection.up(); }));
 }
 
+TEST_CASE("connection: a silent server costs no time if another one is known to have the pool") {
+  const RedisServer silent{true}, master{true};
+  silent.signal(SIGSTOP);
+  Endpoint endpoint = silent.tcp_endpoint();
+  endpoint.first_try = master.tcp_endpoint().servers.front();
+  Loop loop;
+  const Connection connection{loop, endpoint, {}, 1};
+  REQUIRE(run_until(loop, [&] { return connection.up() || !connection.why_down().empty(); }));
+  CHECK(connection.up());
+}
+
+TEST_CASE("connection: no long pause follows the wait for a silent server, if there is another") {
+  const RedisServer silent{true}, master{true};
+  silent.signal(SIGSTOP);
+  Endpoint endpoint;
+  endpoint.servers.assign(5, {"127.0.0.1", free_port()});  // their refusals let the pause grow
+  endpoint.servers.push_back(silent.tcp_endpoint().servers.front());
+  endpoint.servers.push_back(master.tcp_endpoint().servers.front());
+  Loop loop;
+  const Connection connection{loop, endpoint, {}, 1};
+  REQUIRE(run_until(loop, [&] { return connection.why_down().starts_with("no answer"); }));
+  CHECK(run_until(loop, [&] { return connection.up(); }, Duration{950}));  // a pause is 1 to 2 s
+}
+
 TEST_CASE("connection: idle, server hangs: noticed within 3 s by the unanswered PING") {
   RedisServer server;
   Loop loop;

@@ -38,7 +38,7 @@ bool changes_policy(const actors::Settings& before, const actors::Settings& afte
 drivers::redis::StoreSettings store_settings(Daemon& daemon, std::function<void()> replaced) {
   const Loaded& config = daemon.config();
   const DaemonParts& parts = daemon.parts();
-  return {.endpoint = parts.redis,
+  return {.endpoint = daemon.peers().redis(),
           .keys = drivers::redis::Keys{config.settings.pool},
           .lease_value = parts.holder.lease_value(),
           .redis = config.drivers.redis,

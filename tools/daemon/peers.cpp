@@ -154,6 +154,12 @@ void Peers::flush(std::function<void()> done) {
   });
 }
 
+drivers::redis::Endpoint Peers::redis() const {
+  drivers::redis::Endpoint out = connection_.endpoint();
+  if (connection_.up() && out.servers.size() > 1) out.first_try = connection_.server();
+  return out;
+}
+
 const Peer* Peers::leader() const {
   const auto found = std::ranges::find(roster_.peers, roster_.leader, &Peer::name);
   return found == roster_.peers.end() ? nullptr : &*found;

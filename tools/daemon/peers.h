@@ -31,6 +31,8 @@ class Peers {
   /// Writes what the next leader needs. `done` runs once, also if Redis is gone.
   void flush(std::function<void()> done);
 
+  /// The pool's Redis, with the server at which this controller has found it.
+  drivers::redis::Endpoint redis() const;
   /// Why the last report failed. Empty: it did not, or there was none yet.
   const std::string& fault() const { return fault_; }
   /// When Redis last confirmed a report, or when this controller started.

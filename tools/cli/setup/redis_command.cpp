@@ -117,7 +117,7 @@ sentinel monitor nemuri {first} 7381 2
 sentinel auth-user nemuri {user}
 sentinel auth-pass nemuri {password}
 sentinel down-after-milliseconds nemuri 3000
-sentinel failover-timeout nemuri 4000
+sentinel failover-timeout nemuri 3000
 END
 fi
 ! firewall-cmd -q --state 2>/dev/null || for when in '' --permanent; do firewall-cmd -q $when --add-port 7381-{port}/tcp; done
