@@ -345,3 +345,18 @@ TEST_CASE("ipmi: a false BMC that offers a session without authentication is not
   CHECK(result.error().detail.find("it may be a false one") != std::string::npos);
   CHECK(relay.logins == 0);
 }
+
+// A joining host names its own BMC, so the pool's login can go to a machine that never had it.
+TEST_CASE("ipmi: a BMC that does not know the password gets no hash of it") {
+  const SimBmc bmc;
+  const TempFolder folder;
+  Fixture fixture;
+  Relay relay{fixture.running, bmc.port};
+  drivers::IpmiSettings settings = through(relay, bmc.settings());
+  settings.password_file = private_file(folder, "of-the-pool");
+  REQUIRE_FALSE(fixture.read(settings).ok());
+  REQUIRE(relay.logins > 0);
+  CHECK(relay.proofs == 0);
+  REQUIRE(fixture.wake(through(relay, bmc.settings())).ok());
+  CHECK(relay.proofs > 0);
+}

@@ -38,6 +38,7 @@ class Relay {
 
   std::int64_t port = 0;
   int logins = 0;           ///< RAKP messages 1, which name the user
+  int proofs = 0;           ///< RAKP messages 3 with a hash of the password
   int datagrams = 0;        ///< to the BMC
   bool deaf = false;        ///< nothing gets through
   bool downgrades = false;  ///< the BMC seems to choose cipher suite 0
@@ -67,12 +68,15 @@ class Relay {
   }
   void pass() {
     constexpr unsigned char kRmcpPlus = 0x06, kOpenSessionResponse = 0x11, kRakp1 = 0x12;
+    constexpr unsigned char kRakp3 = 0x14;
+    constexpr ssize_t kRakp3WithoutHash = 24;  // IPMI 2.0 table 13-13, with the headers
     std::array<unsigned char, 2'048> room{};
     socklen_t size = sizeof from_;
     for (ssize_t n = 0; (n = recvfrom(front_, room.data(), room.size(), 0,
                                       reinterpret_cast<sockaddr*>(&from_), &size)) > 0;) {
       ++datagrams;
       if (n > 5 && room[4] == kRmcpPlus && (room[5] & 0x3fU) == kRakp1) ++logins;
+      if (n > kRakp3WithoutHash && room[4] == kRmcpPlus && (room[5] & 0x3fU) == kRakp3) ++proofs;
       if (!deaf) send_to(back_, room.data(), n, to_);
     }
     for (ssize_t n = 0; (n = recv(back_, room.data(), room.size(), 0)) > 0;) {
