@@ -210,7 +210,7 @@ void equal_versions(const Move& move, Report& report) {
 void lock_manager(const Move& move, Report& report) {
   const HostFacts* facts = facts_of(move.target);
   if (!facts || !facts->lock_manager) return;
-  report.add(precopy, Check::disk, "nothing to do: a precopy is safe with these locks",
+  report.add(precopy, Check::disk, "none, if the VM runs with KVM or QEMU 10: it moves by precopy",
              "{} locks disks with {}, so a postcopy would lose the VM if a lock is refused",
              move.target.host.text, as_name(*facts->lock_manager));
 }

@@ -248,6 +248,19 @@ std::string_view doing(DomainAct act) {
 
 namespace {
 
+constexpr const char* kUnlistedImage =
+    "the host has a managed save image with the VM's name, which libvirt does not list; restart "
+    "libvirtd or virtqemud there, so that it does";
+
+// libvirt looks for managed save images only when it starts. So it does not list the image that a
+// VM left behind when it migrated away, or that somebody has copied here. A start would still load
+// or delete that file. Only the question for the image's XML looks at the file itself.
+bool has_unlisted_image(virDomainPtr domain) {
+  if (virDomainHasManagedSaveImage(domain, 0) != 0) return false;
+  if (take_text(virDomainManagedSaveGetXMLDesc(domain, 0))) return true;
+  return last_fault().code == VIR_ERR_OPERATION_FAILED;  // the file exists, but is damaged
+}
+
 /// Removes the definition of an inactive domain, but keeps its NVRAM and TPM state. libvirt refuses
 /// if the domain has snapshots.
 int undefine(virDomainPtr domain) {
@@ -258,8 +271,8 @@ int undefine(virDomainPtr domain) {
   return before_8_9 ? virDomainUndefineFlags(domain, kFlags) : -1;
 }
 
-// A VM that migrates away leaves its managedsave image behind. If the VM comes back, libvirt does
-// not report this old image, but a normal start would load it. FORCE_BOOT deletes the image.
+// The caller has found no managed save image. If one appears now, FORCE_BOOT keeps libvirt from
+// loading it, because old memory can destroy the disks.
 int boot(virDomainPtr domain) {
   return virDomainCreateWithFlags(domain, VIR_DOMAIN_START_FORCE_BOOT);
 }
@@ -316,6 +329,8 @@ std::string why_not(virDomainPtr domain, const ActCall& wanted) {
   if (act == DomainAct::start && virDomainHasManagedSaveImage(domain, 0) != 0)
     return "libvirt may have saved memory of the VM";
   if (act == DomainAct::undefine && virDomainIsActive(domain) != 0) return "the VM runs there";
+  if ((act == DomainAct::start || act == DomainAct::undefine) && has_unlisted_image(domain))
+    return kUnlistedImage;
   if (act == DomainAct::undefine && virDomainListAllCheckpoints(domain, nullptr, 0) > 0)
     return "libvirt would delete its backup checkpoints";
   if (act != DomainAct::destroy && !stops(act)) return {};
@@ -418,6 +433,9 @@ Result<Unit> create(const Conn& conn, const std::string& xml) {
   if (!facts || Domain{conn, facts->requirements.vm}.get() != nullptr)
     return Error{Errc::refused, "the host has a VM with this UUID already"};
   const Domain domain{virDomainDefineXMLFlags(conn.get(), xml.c_str(), VIR_DOMAIN_DEFINE_VALIDATE)};
+  if (domain.get() != nullptr && has_unlisted_image(domain.get()))  // undefine() would delete it
+    return Error{Errc::refused,
+                 std::string{"the VM is defined, but not started, because "} + kUnlistedImage};
   if (domain.get() != nullptr && boot(domain.get()) == 0) return Unit{};
   const Fault fault = last_fault();
   if (domain.get() != nullptr) undefine(domain.get());

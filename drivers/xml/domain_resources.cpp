@@ -215,6 +215,16 @@ std::vector<std::string> read_network_disks(std::string_view xml) {
   return out;
 }
 
+std::optional<std::string> read_tpm_state(std::string_view xml) {
+  pugi::xml_document document;
+  document.load_buffer(xml.data(), xml.size());
+  const xml_node domain = document.child("domain");
+  const xml_node backend = domain.select_node("devices/tpm/backend[@type='emulator']").node();
+  if (!backend) return std::nullopt;
+  if (const auto path = backend.child("source").attribute("path")) return path.value();
+  return std::string{"/var/lib/libvirt/swtpm/"} + domain.child_value("uuid");
+}
+
 Consoles read_consoles(std::string_view xml) {
   Consoles out{{}, texts_at(xml, "domain/devices/graphics/listen/@socket")};
   for (const std::string& text : texts_at(

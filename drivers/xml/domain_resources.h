@@ -18,6 +18,9 @@ std::vector<actors::ports::Resource> read_images(std::string_view xml);
 /// The network disks that the VM writes, and that are not <shareable/>: "nbd://nas:10809/web1".
 std::vector<std::string> read_network_disks(std::string_view xml);
 
+/// The file or folder with the state of the VM's emulated TPM. None: it has no such TPM.
+std::optional<std::string> read_tpm_state(std::string_view xml);
+
 /// Where the VNC and SPICE consoles of a running domain listen.
 struct Consoles {
   std::vector<std::int64_t> ports;

@@ -44,6 +44,22 @@ std::string without_own_balloon(std::string xml) {
   return xml;
 }
 
+std::optional<std::string> with_appended_logs(const std::string& xml) {
+  constexpr auto kEmptied =
+      "(domain/devices//*[@type='file']/source[@path] | "
+      "domain/devices//log[@file])[not(@append='on')][not(ancestor::disk or ancestor::tpm)]";
+  pugi::xml_document document;
+  if (!document.load_buffer(xml.data(), xml.size(), pugi::parse_full | pugi::parse_ws_pcdata))
+    return std::nullopt;
+  const auto files = document.select_nodes(kEmptied);
+  if (files.empty()) return std::nullopt;
+  for (const pugi::xpath_node& file : files) {
+    file.node().remove_attribute("append");
+    file.node().append_attribute("append") = "on";
+  }
+  return text_of(document.document_element());
+}
+
 std::optional<std::string> metadata_in(const std::string& xml, const std::string& uri) {
   pugi::xml_document document;
   document.load_buffer(xml.data(), xml.size());

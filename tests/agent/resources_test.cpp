@@ -602,3 +602,31 @@ TEST_CASE_FIXTURE(WrittenPair, "pacemaker: its configuration names the definitio
         "managed by Pacemaker");
   CHECK_FALSE(inspection.summary({"<domain><name>web</name></domain>", ""}).value().unmovable);
 }
+
+TEST_CASE_FIXTURE(WrittenPair, "resources: a VM stays if its TPM state is on shared storage") {
+  const std::string usual = with("<tpm><backend type='emulator'/></tpm>");
+  const std::string moved = with(
+      "<tpm><backend type='emulator'><source type='dir' path='/srv/shared/tpm'/></backend></tpm>");
+  const auto unmovable = [&](Text xml) {
+    return Inspection{h1.prober, h1.libvirt.get()}.summary({xml, xml}).value().unmovable;
+  };
+  CHECK_FALSE(unmovable(usual));
+  CHECK(unmovable(moved).value_or("").ends_with("/srv/shared/tpm on a local disk"));
+  SUBCASE("by a mount") {
+    h1.mount(kNfs, "/var/lib/libvirt rw");
+  }
+  SUBCASE("by a link") {
+    fs::create_symlink("/srv/shared/tpm", h1.path("/var/lib/libvirt/swtpm"));
+  }
+  CHECK(unmovable(usual));
+  CHECK(verdict(usual).starts_with("no: its host says: \"its TPM state is on shared storage"));
+}
+
+TEST_CASE_FIXTURE(WrittenPair, "resources: a VM stays if a new label waits for its next start") {
+  const auto labelled = [](Text labels) {
+    return with("", "<metadata><labels xmlns='urn:nemuri'>" + labels + "</labels></metadata>");
+  };
+  CHECK(verdict(labelled("web manage=no"), labelled("web")) == "yes");
+  CHECK(verdict(labelled("web"), labelled("web manage=no")).find("only from its next start") !=
+        std::string::npos);
+}

@@ -122,6 +122,15 @@ class Setup(unittest.TestCase):
     def line(self, *words):
         return self.succeeds(self.nemuri("host", "add", *words))
 
+    def test_an_upgrade_renews_the_hook_of_a_host_that_has_joined(self):
+        hook, upgrade = "/etc/libvirt/hooks/qemu.d/nemuri", "$NEMURI_ROOT/usr/libexec/nemuri/setup-host upgrade"
+        self.succeeds(self.host.type(upgrade))
+        self.assertFalse(self.host.has(hook))
+        self.succeeds(self.host.type(self.line("srv2")))
+        write(f"{self.host.root}/usr/libexec/nemuri/qemu-hook", "the new hook\n", 0o755)
+        self.succeeds(self.host.type(upgrade))
+        self.assertEqual(read(self.host.root + hook), "the new hook\n")
+
     def test_a_host_with_modular_daemons_firewalld_networkmanager_and_selinux(self):
         root, call = self.host.root, 'echo "${0##*/} $*" >>$NEMURI_ROOT/calls; '
         for program, text in {

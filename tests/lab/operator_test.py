@@ -6,7 +6,7 @@ import subprocess
 import time
 import unittest
 
-from lab import NEMURI, WINDOW_S, content_of, until
+from lab import NEMURI, WINDOW_S, content_of, run, until
 from pool import PoolTest, needs_postcopy
 
 
@@ -168,6 +168,77 @@ class Overloaded(PoolTest):
         time.sleep(WINDOW_S)
         self.assertEqual(self.tail.find(after=awake, to="suspending"), [])
         self.assertEqual(self.lab.state_of("h2"), "awake")
+
+
+# Gives a host the files that a join would install. No host has the address 10.77.0.9, so it is as silent as a host
+# that sleeps.
+INSTALL_TLS = """mkdir -p /etc/pki/CA /etc/pki/libvirt/private; cd {scratch}; cp ca.pem /etc/pki/CA/cacert.pem
+for side in server client; do
+  cp cert.pem /etc/pki/libvirt/${{side}}cert.pem; cp cert.key /etc/pki/libvirt/private/${{side}}key.pem
+done
+sed -i 's/^listen_tls.*/listen_tls = 1/' /etc/libvirt/libvirtd.conf
+printf '10.77.0.%s\\n' 1 2 9 >/etc/nemuri/pki/hosts"""
+
+
+class NothingIsLost(PoolTest):
+    guest_options = ["--persistent"]
+
+    def nemuri(self, *words):
+        done = run(NEMURI, *words, "--socket", self.controller.socket, check=False, limit=120)
+        return done.stdout
+
+    def test_a_vm_that_returns_keeps_its_serial_log(self):
+        self.run_awake()
+        log = f"{self.lab.folder}/hosts/h1/log/vm0.console"
+        with open(log, "a", encoding="utf-8") as out:
+            out.write("the first stay\n")
+        for host in ("h2", "h1"):
+            self.wait(actor="vm", name="vm0", to="running", text="migrated to", after=self.migrate("vm0", host))
+        self.assertIn("the first stay", content_of(log))
+        self.assertNotIn("append=", self.virsh("h1", "dumpxml", "--inactive", "vm0"))
+        self.lab.verify("vm0")
+
+    def test_a_start_keeps_a_save_image_that_libvirt_does_not_list(self):
+        image = "/var/lib/libvirt/qemu/save/vm0.save"
+        self.virsh("h1", "managedsave", "vm0")
+        self.lab("in", "h1", "mv", image, f"{image}.away")
+        self.lab("restart-libvirtd", "h1")
+        self.lab("in", "h1", "mv", f"{image}.away", image)
+        self.assertRegex(self.virsh("h1", "dominfo", "vm0"), "Managed save: +no")
+        self.run_pool({"power": {"never_sleep": self.lab.names}})
+        until(lambda: "does not list" in self.nemuri("start", "vm0"), 60, "nemuri names the image")
+        self.lab("restart-libvirtd", "h1")
+        until(lambda: "has saved memory" in self.nemuri("start", "vm0"), 60, "nemuri gives its usual advice")
+        self.virsh("h1", "start", "vm0")
+        self.lab.verify("vm0")
+
+    def test_a_faulty_label_is_said_everywhere(self):
+        self.run_awake()
+        self.virsh("h1", "metadata", "vm0", "--uri", "urn:nemuri", "--key", "n", "--live",
+                   "--set", "<labels><label>host=h1</label></labels>")
+        self.wait(actor="vm", name="vm0", to="unmanaged", text="write hosts=NAME")
+        self.assertIn("write hosts=NAME", self.nemuri("explain", "vm0"))
+        self.assertIn("write hosts=NAME", run(NEMURI, "doctor", "--config", self.controller.config, check=False).stdout)
+
+    def certify(self, name, *options):
+        path = f"{self.lab.scratch}/{name}"
+        run("openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", f"/CN={name}",
+            "-keyout", f"{path}.key", "-out", f"{path}.pem", *options)
+        return path
+
+    def test_without_a_controller_the_hook_asks_the_other_hosts(self):
+        ca = self.certify("ca")
+        self.certify("cert", "-CA", f"{ca}.pem", "-CAkey", f"{ca}.key", "-addext", "basicConstraints=CA:FALSE",
+                     "-addext", "subjectAltName=IP:10.77.0.1,IP:10.77.0.2")
+        for host in self.lab.names:
+            self.lab("in", host, "sh", "-ec", INSTALL_TLS.format(scratch=self.lab.scratch))
+            self.addCleanup(self.lab, "in", host, "rm", "/etc/nemuri/pki/hosts")
+            self.lab("restart-libvirtd", host)
+        definition = f"{self.lab.folder}/hosts/h1/run/vm0.xml"
+        refused = run("virsh", "-c", self.lab("uri", "h2"), "create", definition, check=False)
+        self.assertIn("already runs at qemu+tls://10.77.0.1/system", refused.stdout)
+        self.virsh("h1", "destroy", "vm0")
+        self.virsh("h2", "create", definition)
 
 
 if __name__ == "__main__":

@@ -224,6 +224,24 @@ TEST_CASE("domain XML: the reason why it is no domain names the line") {
   CHECK_FALSE(why_no_domain(domain("")));
 }
 
+TEST_CASE("domain XML: an arriving VM appends to its log files, and all else stays") {
+  const auto with = [](const std::string& append) {
+    return "<domain>\n <description> </description><devices><serial type=\"file\"><source "
+           "path=\"/log/a\"" +
+           append +
+           "/></serial><console type=\"pty\"><source "
+           "path=\"/dev/pts/3\"/><log file=\"/log/b\"" +
+           append +
+           "/></console><disk type=\"file\"><source "
+           "file=\"/d\"/></disk></devices></domain>";
+  };
+  const std::string appends = with(" append=\"on\"");
+  CHECK(with_appended_logs(with("")) == appends);
+  CHECK(with_appended_logs(with(" append='off'")) == appends);
+  CHECK_FALSE(with_appended_logs(appends));
+  CHECK_FALSE(with_appended_logs(with("").substr(0, 150)));
+}
+
 TEST_CASE("domain XML: thousands of devices: the lists stay short, and each kind of tie is kept") {
   std::string devices;
   for (int n = 0; n < 3'000; ++n)

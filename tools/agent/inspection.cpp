@@ -6,8 +6,10 @@
 #include <filesystem>
 #include <functional>
 
+#include "actors/base/text.h"
 #include "drivers/xml/domain_resources.h"
 #include "drivers/xml/domain_xml.h"
+#include "tools/agent/mounts.h"
 #include "tools/base/wall_clock.h"
 
 namespace tools::agent {
@@ -28,10 +30,36 @@ std::optional<std::string> first_blocker(const std::string& definition) {
   return std::nullopt;
 }
 
-std::optional<std::string> why_unmovable(const Definitions& vm) {
-  if (auto now = first_blocker(vm.running)) return now;
-  const auto later = first_blocker(vm.next_start);
-  return later ? "after its next start: " + *later : later;
+// `virsh edit` changes only the definition of the next start, but the controller follows the labels
+// of the running VM.
+std::optional<std::string> pending_label(const Definitions& vm) {
+  const auto now = drivers::xml::read_domain(vm.running);
+  const auto later = drivers::xml::read_domain(vm.next_start);
+  if (!now || !later) return std::nullopt;
+  for (const std::string& label : later->requirements.labels)
+    if (std::ranges::count(now->requirements.labels, label) == 0)
+      return "its label " + actors::as_name(label) +
+             " counts only from its next start; set its labels with `virsh metadata --config "
+             "--live`";
+  return std::nullopt;
+}
+
+// When a target removes the copy of a failed migration, its libvirt deletes the TPM's state. On
+// shared storage, that is the state of the VM that still runs (libvirt.md §9).
+std::optional<std::string> shared_tpm_state(Prober& prober, const std::string& xml) {
+  const auto state = drivers::xml::read_tpm_state(xml);
+  if (!state) return std::nullopt;
+  const Probed probed = prober.run("tpm", [settings = prober.settings(), path = *state] {
+    const std::string resolved = resolve(settings, path);
+    const bool shared = is_shared(settings, mount_of(settings, resolved), resolved);
+    return found(shared ? Condition::ok : Condition::local_file);
+  });
+  if (probed.status.condition == Condition::local_file) return std::nullopt;
+  if (probed.status.condition != Condition::ok)
+    return "the check of its TPM state has not ended in time";
+  return "its TPM state is on shared storage, where libvirt deletes it if a migration fails; "
+         "keep " +
+         actors::as_name(*state) + " on a local disk";
 }
 
 // Storage servers are left out, because they would log a connection every 30 s.
@@ -119,8 +147,7 @@ std::optional<actors::ports::InventoryVm> Inspection::summary(const Definitions&
   attachments.backends.resize(std::min(backends.size(), Attachments::kMax));
   const actors::ports::VmRequirements& requirements = facts->requirements;
   return {{requirements.vm, requirements.name, facts->vcpus, requirements.memory,
-           pacemaker_.manages(requirements.name) ? kOfPacemaker : why_unmovable(vm),
-           std::move(attachments)}};
+           why_unmovable(vm, requirements.name), std::move(attachments)}};
 }
 
 actors::ports::ProbeResult Inspection::all_of(const Definitions& vm) {
@@ -129,7 +156,16 @@ actors::ports::ProbeResult Inspection::all_of(const Definitions& vm) {
   return {
       .resources = probe(
           vm, facts->requirements.name, [](const Resource&) { return true; }, Content::checksum),
-      .unmovable = pacemaker_.manages(facts->requirements.name) ? kOfPacemaker : why_unmovable(vm)};
+      .unmovable = why_unmovable(vm, facts->requirements.name)};
+}
+
+std::optional<std::string> Inspection::why_unmovable(const Definitions& vm,
+                                                     const std::string& name) {
+  if (pacemaker_.manages(name)) return kOfPacemaker;
+  if (auto now = first_blocker(vm.running)) return now;
+  if (const auto later = first_blocker(vm.next_start)) return "after its next start: " + *later;
+  if (auto label = pending_label(vm)) return label;
+  return shared_tpm_state(prober_, vm.running);
 }
 
 // Ignores a resource of the next start if this host lacks it, too.

@@ -32,6 +32,7 @@ class Inspection {
   actors::ports::ProbeResult all_of(const Definitions& vm);
 
  private:
+  std::optional<std::string> why_unmovable(const Definitions& vm, const std::string& name);
   std::vector<ResourceStatus> probe(const Definitions& vm, const std::string& name,
                                     bool (*wanted)(const Resource&), Content content);
 

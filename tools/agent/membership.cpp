@@ -292,6 +292,10 @@ std::optional<std::string> installed_access_list() {
   return read_file(pki_file("revision"));
 }
 
+std::string installed_host_addresses() {
+  return read_file(pki_file("hosts")).value_or("");
+}
+
 void close_ports_to_hosts() {
   if (!installed_access_list()) return;
   if (const auto done = setup_host({"close"}); !done.ok())

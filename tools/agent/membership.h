@@ -21,6 +21,8 @@ reactor::Result<reactor::Unit> leave_pool();
 
 /// The revision of the access list that is installed. None: this host has not joined.
 std::optional<std::string> installed_access_list();
+/// The addresses of the pool's hosts in that list, one on each line.
+std::string installed_host_addresses();
 /// True if a join has given QEMU its certificates.
 bool has_migration_certificates();
 /// Closes the pool's ports to other hosts until the next renewal, because one of them may be

@@ -13,6 +13,8 @@
 #include "drivers/xml/domain_xml.h"
 #include "tools/agent/controllers.h"
 #include "tools/agent/inspection.h"
+#include "tools/agent/membership.h"
+#include "tools/agent/other_hosts.h"
 #include "tools/agent/outbox.h"
 
 namespace tools::agent {
@@ -28,8 +30,6 @@ std::vector<std::string> disks_to_start(Prober& prober, const std::string& xml) 
   std::erase_if(images, [](const Resource& image) { return !image.writable || image.id.empty(); });
   const bool has_volume =
       std::ranges::count(images, actors::ports::ResourceKind::volume, &Resource::kind) > 0;
-  virInitialize();
-  virSetErrorFunc(nullptr, [](void*, virErrorPtr) {});
   virConnectPtr libvirt = has_volume ? virConnectOpen(prober.settings().libvirt.c_str()) : nullptr;
   std::vector<ResourceStatus> probed;
   std::ranges::transform(prober.probe(libvirt, images, Content::unread), std::back_inserter(probed),
@@ -37,9 +37,10 @@ std::vector<std::string> disks_to_start(Prober& prober, const std::string& xml) 
   return exclusive_disks(xml, probed);
 }
 
-/// Empty: the VM may start, or the controller does not answer.
-std::string ask_controller(drivers::redis::BlockingClient& redis, const AgentSettings& settings,
-                           const actors::ports::InventoryVm& vm) {
+/// Empty: the VM may start. None: the controller does not answer.
+std::optional<std::string> ask_controller(drivers::redis::BlockingClient& redis,
+                                          const AgentSettings& settings,
+                                          const actors::ports::InventoryVm& vm) {
   using namespace drivers::redis;
   const Keys keys{settings.pool};
   actors::ports::Reply question{settings.host, {}, actors::ports::ReplyKind::starting, {}, {}};
@@ -61,40 +62,54 @@ std::string ask_controller(drivers::redis::BlockingClient& redis, const AgentSet
         return command.value().objection.value_or("");
     }
   }
-  return {};
+  return std::nullopt;
 }
 
 // The controller may not know yet that the other copy has just ended, so we ask a second time.
-std::string objection_to(AgentSettings settings, const std::string& xml) {
-  settings.probe_limit = kDisksLimit;
-  Prober prober{settings};
-  const auto facts = drivers::xml::read_domain(xml);
-  const auto controllers = known_controllers(settings);
-  if (!facts || !controllers.ok() || drivers::xml::other_manager(xml) ||
-      Pacemaker{prober}.manages(facts->requirements.name))
-    return {};
-  actors::ports::InventoryVm vm{
-      facts->requirements.vm, facts->requirements.name, facts->vcpus, {}, {}};
+std::optional<std::string> objection_of_controller(Prober& prober, const std::string& xml,
+                                                   actors::ports::InventoryVm vm) {
+  const auto controllers = known_controllers(prober.settings());
+  if (!controllers.ok()) return std::nullopt;
   vm.attachments.disks = disks_to_start(prober, xml);
   drivers::redis::BlockingClient redis{controllers.value()};
-  if (ask_controller(redis, settings, vm).empty()) return {};
+  auto first = ask_controller(redis, prober.settings(), vm);
+  if (!first || first->empty()) return first;
   std::this_thread::sleep_for(kAskAgain);
-  return ask_controller(redis, settings, vm);
+  return ask_controller(redis, prober.settings(), vm);
+}
+
+std::string objection_of_hosts(const actors::ports::InventoryVm& vm) {
+  const auto uri =
+      find_running(uris_of_other_hosts(installed_host_addresses()), vm.vm, vm.name, kCheckLimit);
+  return uri ? "it already runs at " + *uri : "";
 }
 
 }  // namespace
 
-void check_start(const AgentSettings& settings, const std::string& xml) {
+// The process ends without a destructor, because that would wait for a check that hangs.
+void check_start(AgentSettings settings, const std::string& xml) {
   drivers::log::silence();  // libvirt shows our output to its client
-  auto check = std::async(std::launch::async, objection_to, settings, xml);
-  const std::string why =
-      check.wait_for(kCheckLimit) == std::future_status::ready ? check.get() : "";
+  virInitialize();
+  virSetErrorFunc(nullptr, [](void*, virErrorPtr) {});
+  settings.probe_limit = kDisksLimit;
+  Prober prober{std::move(settings)};
+  const auto deadline = std::chrono::steady_clock::now() + kCheckLimit;
+  const auto facts = drivers::xml::read_domain(xml);
+  if (!facts || drivers::xml::other_manager(xml) ||
+      Pacemaker{prober}.manages(facts->requirements.name))
+    std::_Exit(0);
+  const actors::ports::InventoryVm vm{
+      facts->requirements.vm, facts->requirements.name, facts->vcpus, {}, {}};
+  auto check = std::async(std::launch::async, objection_of_controller, std::ref(prober), xml, vm);
+  const auto answer =
+      check.wait_until(deadline) == std::future_status::ready ? check.get() : std::nullopt;
+  const std::string why = answer ? *answer : objection_of_hosts(vm);
   if (!why.empty())
     std::fprintf(
         stderr,
         "nemuri refuses this start: %s; give your tools the address that `nemuri uri` prints\n",
         why.c_str());
-  std::_Exit(why.empty() ? 0 : kStartRefused);  // without waiting for a check that hangs
+  std::_Exit(why.empty() ? 0 : kStartRefused);
 }
 
 }  // namespace tools::agent

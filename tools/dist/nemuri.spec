@@ -33,6 +33,9 @@ fi
 systemctl daemon-reload || true
 [ "$1" = 0 ] || systemctl try-restart nemuri.service 'nemuri@*' || true
 
+%post agent
+/usr/libexec/nemuri/setup-host upgrade
+
 %preun agent
 if [ "$1" = 0 ]; then
   /usr/libexec/nemuri/setup-host leave

@@ -13,6 +13,7 @@
 
 #include "actors/base/text.h"
 #include "drivers/redis/text.h"
+#include "drivers/xml/edits.h"
 #include "tools/agent/agent.h"
 #include "tools/agent/command_line/options.h"
 #include "tools/agent/membership.h"
@@ -39,7 +40,7 @@ Exit codes: 0 ended by a signal, 1 could not start, 2 wrong options.)";
 struct Options {
   AgentSettings settings;
   std::string config, capacity_cores, suspend_command;
-  bool join = false, renew = false, leave = false, check_start = false;
+  bool join = false, renew = false, leave = false, check_start = false, append_logs = false;
 };
 
 /// "0.8" -> 800. None: the text is not a number from 0.001 to 10000 with at most three decimals.
@@ -141,6 +142,10 @@ void add_options(CLI::App& app, Options& options) {
   app.add_flag("--check-start", options.check_start,
                "For libvirt's hook: read a VM's XML, and end with 3 if it runs on another host")
       ->configurable(false);
+  app.add_flag("--append-logs", options.append_logs,
+               "For libvirt's hook: read an arriving VM's XML, and print it so that the VM appends "
+               "to its log files; print nothing if it does that already")
+      ->configurable(false);
   app.allow_config_extras(CLI::config_extras_mode::error);
   app.footer(kFooter);
 }
@@ -164,6 +169,11 @@ int join() {
   std::string word;
   std::cin >> word;
   return exit_code_of(join_pool(word));
+}
+
+void append_logs() {
+  std::cout
+      << drivers::xml::with_appended_logs({std::istreambuf_iterator{std::cin}, {}}).value_or("");
 }
 
 int run(const Options& options) {
@@ -191,6 +201,7 @@ void add_agent(CLI::App& app, int& exit_code) {
   agent.callback([&agent, &exit_code, options] {
     if (const std::string path = std::exchange(options->config, ""); !path.empty())
       return read_options(agent, path);
+    if (options->append_logs) return append_logs();
     if (options->join || options->leave) {
       exit_code = options->join ? join() : exit_code_of(leave_pool());
       return;

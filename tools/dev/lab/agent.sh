@@ -50,8 +50,9 @@ agent_in_host() {
     --redis-password-file "$LAB/nemuri/secrets/agent-$name" --libvirt qemu:///system
     --address "$address" --migration-address "$address" --capacity-cores "$(cat "$home/capacity")"
     --boot-id-file /run/nemuri/boot_id --cgroup /run/nemuri/cgroup --state-dir "$AGENT_STATE" "${suspend[@]}")
-  # For libvirt's hook, which names an agent.ini.
-  printf '#!/bin/bash\nexec %s--check-start\n' "$(printf '%q ' "${agent[@]}")" | install -m 755 /dev/stdin "$home/run/bin/nemuri-agent"
+  # For libvirt's hook, which names an agent.ini. Only its last argument counts here.
+  # shellcheck disable=SC2016
+  printf '#!/bin/bash\nexec %s"${!#}"\n' "$(printf '%q ' "${agent[@]}")" | install -m 755 /dev/stdin "$home/run/bin/nemuri-agent"
   # shellcheck disable=SC2016 # $$, $0 and $@ are for the shell inside
   in_host "$host" env "PATH=/run/bin:$PATH" setsid sh -c 'echo $$ >/run/nemuri/agent.pid; exec "$0" "$@"' "${agent[@]}"
 }
