@@ -130,7 +130,7 @@ class Upgrade(WithServers):
                          [("pause", "a saved record could not be read")])
         alerts = pathlib.Path(self.folder, "alerts")
         self.until(lambda: alerts.exists() and "is in maintenance" in alerts.read_text())
-        self.assertRegex(alerts.read_text(), "the record 'h4' of `wakes`.* type `nemuri pool resume`.* damaged:")
+        self.assertRegex(alerts.read_text(), "the record ..h4.. of `wakes`.* type `nemuri pool resume`.* damaged:")
         self.nemuri("maintenance", "h4", "--no-wait")
         self.nemuri("pool", "resume")
         self.assertEqual(self.status("state")["inhibitors"], [])

@@ -102,7 +102,7 @@ class Live(WithSimulation):
         hosts = [host] + [other["name"] for other in status["hosts"] if other["name"] != host]
         next(self.ask({"op": "maintenance", "hosts": hosts}))
         first, last = (tail.wait(LIMIT, name=name, text="in maintenance:") for name in (hosts[0], hosts[-1]))
-        self.assertEqual(last.index - first.index, len(hosts) - 1)
+        self.assertEqual({line["actor"] for line in tail.lines[first.index:last.index]}, {"host"})
         self.end()
 
     def ask(self, *requests):
