@@ -23,13 +23,24 @@ bool any_leaves(const Pool& pool, const Host& host) {
   });
 }
 
+// The memory that the host's VMs may still take, because they have only just started.
+Kib memory_of_booting(const Pool& pool, const Host& host) {
+  Kib out;
+  for (const VmId& id : host.use.residents)
+    if (pool.vms.at(id).actor.state() == VmState::unknown)
+      out += std::max(pool.vms.at(id).max_memory - host.load.memory(id), Kib{});
+  return out;
+}
+
 // VMs that ran together before a power cut may have more memory than the host. If nemuri could not
 // make room for them, the free memory decides.
 bool has_room_for(const Pool& pool, const Host& host, const Start& start) {
   const Kib promised = host.admission.promised().memory;
   if (pool.memory_of(host) + promised <= host.terms.admission.max.memory) return true;
-  return start.kind() == StartKind::autostart && host.autostart.lacks_room && host.actor.info() &&
-         host.load.memory() + promised + start.memory() <= host.actor.info()->memory;
+  if (start.kind() != StartKind::autostart || !host.autostart.lacks_room || !host.actor.info())
+    return false;
+  const Kib taken = host.load.memory() + memory_of_booting(pool, host) + promised;
+  return taken + start.memory() <= host.actor.info()->memory;
 }
 
 StartFacts::Host readiness(const Host& host) {

@@ -146,3 +146,21 @@ TEST_CASE("autostart: if the VMs do not fit together, nemuri makes room") {
   world.run(5min);
   CHECK(std::set{world.place("a"), world.place("b")} == std::set<std::string>{"wh1", "wh2"});
 }
+
+TEST_CASE("autostart: VMs that have only just started count with all their memory") {
+  Settings settings = pool_of(1, 0);
+  settings.memory_reserve = Kib{8 << 20};  // so the free memory decides from `c` on
+  World world{settings};
+  const std::array names{"a", "b", "c", "d", "e", "f", "g"};
+  for (const char* vm : names) {
+    world.define(vm, "wh1", 3);
+    world.sim().mark_for_autostart(world.vm_at(vm));
+  }
+  world.host("wh1").start_takes = 20ms;  // several VMs start between two samples
+  world.run(1min);
+  reboot(world, "wh1");
+  world.run(10min);
+  REQUIRE(has_alert(world));
+  CHECK(std::ranges::count_if(names, [&](auto* vm) { return world.place(vm) == "wh1"; }) == 5);
+  CHECK(world.sim().totals().sla.killed == 0);
+}
