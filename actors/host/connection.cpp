@@ -90,9 +90,12 @@ void HostActor::take(const HostContext& context, const ports::HostInfo& info) {
   info.state == AgentState::down ? disconnect(context) : connect(context);
 }
 
-// A host without an info is woken, and then its own agent writes a new one.
+// A host without an info is woken, and then its own agent writes a new one. If nemuri has never
+// reached an unreachable host, that host may be asleep, too.
 void HostActor::distrust_info(const HostContext& context) {
-  if (!info_ || info_->state != AgentState::up || state() != HostState::asleep) return;
+  const bool was_never_reached = state() == HostState::unreachable && record_.machine().empty();
+  const bool may_be_asleep = state() == HostState::asleep || was_never_reached;
+  if (!info_ || info_->state != AgentState::up || !may_be_asleep) return;
   disconnect(context);
   info_.reset();
 }

@@ -43,6 +43,25 @@ TEST_CASE("manual: an agent has the name of another host for a while: both hosts
   CHECK(world.state("wh1") == HostState::awake);
 }
 
+TEST_CASE("manual: an agent had the name of a sleeping host that Redis forgot: no deadlock") {
+  World world = world_of_people();
+  REQUIRE(world.run_until([&] { return asleep(world); }));
+  world.host("s1").tells_power = false;
+  world.fail("wh1", FaultKind::link_lost);
+  world.fail("wh1", FaultKind::agent_renamed);
+  world.fail("", FaultKind::redis_emptied);
+  world.run_without_controller(10s);
+  world.mend("", FaultKind::redis_emptied);
+  world.run(20s);
+  REQUIRE(world.state("s1") == HostState::unreachable);
+  REQUIRE(world.seen("s1").actor.info().value().boot.text.ends_with("wh1"));
+  world.mend("wh1", FaultKind::agent_renamed);
+  world.run(20s);
+  world.mend("wh1", FaultKind::link_lost);
+  CHECK(world.run_until([&] { return world.state("wh1") == HostState::awake; }));
+  CHECK_FALSE(world.seen("s1").actor.info());
+}
+
 TEST_CASE("manual: a host whose info names the boot of another host does not count as connected") {
   World world = quiet_world(1);
   ports::HostInfo claim = *world.seen("wh1").actor.info();
