@@ -227,6 +227,15 @@ void Inventory::outdate_definitions(const VmId& vm) {
   edit(vm, {}, [](VmEntry& entry) { set_home(entry, entry.home); });
 }
 
+void Inventory::outdate_earlier_than(const HostId& host) {
+  for (const VmId& vm : std::set{on(host).all})
+    edit(vm, {}, [&](VmEntry& entry) {
+      const Copy latest = entry.on(host);
+      for (auto& [id, copy] : entry.copies)
+        if (latest.is_shut_off() && copy.last_end < latest.last_end) outdate(copy);
+    });
+}
+
 void Inventory::arrive(const VmId& vm) {
   edit(vm, {}, [](VmEntry& entry) {
     const ports::SavedMigration& saved = entry.operation->saved;

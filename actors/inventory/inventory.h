@@ -64,6 +64,9 @@ class Inventory {
   void outdate_definitions(const VmId& vm);
   /// Both hosts have reported that the VM's followed migration is complete.
   void arrive(const VmId& vm);
+  /// Marks a definition on another host as old if its VM has probably run on `host` since. Call it
+  /// before the copies of `host` are forgotten, or that definition would count as the only one.
+  void outdate_earlier_than(const HostId& host);
   /// The VM runs no more. It ran last on `host`.
   void end(const VmId& vm, const HostId& host);
 

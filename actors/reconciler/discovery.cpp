@@ -58,6 +58,7 @@ void Discovery::take(const input::StatusRead& event) {
 void Discovery::forget_copies_if_dead(const HostId& id) {
   Host* host = pool_.find(id);
   if (!host || !host->actor.record().is_dead()) return;
+  pool_.inventory.outdate_earlier_than(id);
   for (const VmId& vm : std::set{host->copies->all})
     observe(*host, {.vm = vm});
 }

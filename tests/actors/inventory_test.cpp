@@ -47,6 +47,18 @@ TEST_CASE_FIXTURE(OneVm, "inventory: a VM runs twice only if both hosts show it 
   CHECK(inventory.on(two).all.empty());
 }
 
+TEST_CASE_FIXTURE(OneVm, "inventory: a definition is old if the VM ran last on a dead host") {
+  inventory.observe(one, {id, 0, DomainState::shut_off, ShutoffReason::shut_down}, true);
+  inventory.observe(two, {id, 0, DomainState::shut_off, ShutoffReason::unknown}, true);
+  REQUIRE(last_host_of(vm()) == one);
+  REQUIRE_FALSE(vm().on(two).is_old());
+  inventory.outdate_earlier_than(two);
+  CHECK_FALSE(vm().on(one).is_old());
+  inventory.outdate_earlier_than(one);
+  shows(one, DomainState::absent);
+  CHECK(vm().on(two).is_old());
+}
+
 TEST_CASE_FIXTURE(OneVm, "inventory: a migration is ours only with a saved operation that fits") {
   shows(one, DomainState::paused_postcopy);
   CHECK(is_alone(vm(), one));
