@@ -9,6 +9,15 @@ namespace {
 constexpr Duration kRestorePause{1'000}, kMaxRestorePause{60'000};
 constexpr std::int64_t kRestoreFailuresToReport = 3;
 
+// True if the target of the VM's last migration is silent, and may have a newer definition.
+bool target_may_have_it(const Pool& pool, const VmEntry& vm) {
+  if (!vm.operation) return false;
+  const auto target = pool.hosts.find(vm.operation->saved.target);
+  if (target == pool.hosts.end()) return false;
+  const HostActor& host = target->second.actor;
+  return !host.connected() && host.state() != HostState::asleep && !host.record().is_dead();
+}
+
 }  // namespace
 
 void SnapshotRestorer::take(const input::SnapshotsSaved& event) {
@@ -38,6 +47,7 @@ const Host* SnapshotRestorer::only_host_of(const VmId& vm) const {
   const VmEntry& entry = pool_.inventory.at(vm);
   if (entry.is_inherited() || entry.is_followed() || !is_settled(entry)) return nullptr;
   if (entry.runs()) return pool_.find(entry.home);
+  if (target_may_have_it(pool_, entry)) return nullptr;
   const Host* last = pool_.find(last_host_of(entry).value_or(HostId{}));
   return last && !may_run_on(pool_, vm) && why_not_start(pool_, vm, {last}).empty() ? last
                                                                                     : nullptr;

@@ -9,9 +9,10 @@ const Copy* find_on(const Copies& copies, const std::optional<HostId>& host) {
   return found == copies.end() ? nullptr : *found;
 }
 
+// A copy that nemuri could not describe may be transient. Its other definitions must then stay.
 Verdict Planner::keep_only(const Copy& kept, Verdict out) const {
-  if (!kept.persistent && !kept.definition) return unread(kept);
   destroy_all_but(&kept, out);
+  if (!kept.definition) return out.steps.empty() ? unread(kept) : out;
   if (!kept.persistent) out.steps.push_back({RepairAction::persist, kept.host, kept.host});
   return undefine_all_but(&kept, std::move(out));
 }
@@ -45,6 +46,11 @@ Verdict Planner::undefine_all_but(const Copy* kept, Verdict out) const {
 }
 
 Verdict Planner::unread(const Copy& copy) const {
+  if (is_part(copy.state) && options_.keep)
+    return refuse(
+        "has only an incomplete copy on {}, whose definition nemuri cannot read. Leave out --keep, "
+        "or name another host.",
+        copy.host.text);
   return refuse(
       "has a definition on {0} that nemuri cannot read now. Type `nemuri wake {0}`, "
       "and try again.",
@@ -95,7 +101,8 @@ Verdict Planner::settle(Verdict out, bool starts) const {
   destroy_all_but(nullptr, out);
   const bool stays = best && best->host == options_.on.value_or(best->host) &&
                      best->host != vm_.leaving && !(starts && best->in_maintenance);
-  if (stays && best->persistent && !best->old) return use_own(*best, std::move(out), starts);
+  const bool is_defined = best && best->persistent && (best->definition || is_gone(best->state));
+  if (stays && is_defined && !best->old) return use_own(*best, std::move(out), starts);
   return use_new(best,
                  stays         ? best->host
                  : options_.on ? options_.on

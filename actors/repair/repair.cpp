@@ -73,6 +73,8 @@ RepairOutcome Repair::on(Instant now, const RepairFacts& facts, const RepairEven
 
 RepairOutcome Repair::take(Instant now, const RepairFacts& facts, const reactor::Tick& /*tick*/) {
   if (phase_ == Phase::delegated && !facts.step_goes_on) {
+    // A start ends at once if its host is silent. The host may be back in a moment.
+    if (step().boots() && facts.awaited) return retry(now, facts.awaited->text + " answers again");
     failure_ = step().boots() ? "it has not started"
                               : "check both hosts and their network, and try again; if nothing "
                                 "helps, --give-up boots the VM from its disks";

@@ -114,6 +114,26 @@ TEST_CASE_FIXTURE(BrokenPool, "repair: a VM that was recovered and deleted does 
   CHECK(places().find('a') == std::string::npos);
 }
 
+TEST_CASE_FIXTURE(BrokenPool, "repair: snapshots wait in Redis while the target may have the VM") {
+  world().snapshots(0).resize(1);
+  run.controller().command(actors::input::MoveAsked{vm_id(0), {"h2"}});
+  wait_for(ReasonCode::definition_saved);
+  run.models().fail(FaultKind::agent_silent, {"h2"}, {});  // so it never lists the VM
+  wait(10s);
+  fault(FaultKind::host_crash, "h1", 1s);
+  wait_for(ReasonCode::lost);
+  run.models().fail(FaultKind::link_lost, {"h2"}, {});
+  run.controller().command(actors::input::MaintenanceAsked{{"h2"}, true});
+  wait(1s);
+  fault(FaultKind::controller_killed, "", 5s);
+  wait(3min);
+  const actors::Pool& pool = run.reconciler().pool();
+  REQUIRE(pool.inventory.at(vm_id(0)).on({"h1"}).is_shut_off());
+  REQUIRE(pool.connected({"h1"}));
+  REQUIRE_FALSE(pool.connected({"h2"}));
+  CHECK(run.models().store().has_snapshots(vm_id(0)));
+}
+
 TEST_CASE("repair: the controller or Redis fails at any step: each VM starts once") {
   for (const FaultKind kind :
        {FaultKind::controller_killed, FaultKind::lease_lost, FaultKind::redis_emptied})
@@ -215,6 +235,18 @@ TEST_CASE_FIXTURE(BrokenPool,
   }
   wait_for(ReasonCode::repair_failed);
   CHECK(world().domain(0, 0) != nullptr);
+}
+
+TEST_CASE_FIXTURE(BrokenPool,
+                  "repair: the host of a boot is silent for a moment: the VM still boots") {
+  break_migration();
+  run.recover({{}, "a", {.give_up = true}});
+  wait_for(ReasonCode::start_asked);
+  CHECK(places() == "b1");  // the pool has seen both incomplete copies end
+  fault(FaultKind::libvirtd_killed, "h1", 8s);
+  REQUIRE(said[ReasonCode::not_started] == 1);
+  wait_for(ReasonCode::repair_done);
+  CHECK(places() == "a1b1");
 }
 
 TEST_CASE_FIXTURE(BrokenPool, "repair: a target is silent for a while") {
