@@ -93,6 +93,10 @@ Decision begin_reboot(const Context& context, input::RebootAsked reboot) {
                      "maintenance --end " +
                      id.text);
     add_vms_that_stay(context, reboot, pool.hosts.at(id), staying);
+    const Inhibitor* inhibitor = forbids_reboot(pool, pool.hosts.at(id));
+    if (staying.empty() && inhibitor && inhibitor->holder == Holder::person)
+      return refusal(fmt::format("nothing was done, because {} is {}; see nemuri status", id.text,
+                                 to_text(inhibitor->reason())));
   }
   if (!staying.empty())
     return refusal(
@@ -145,6 +149,9 @@ reactor::Result<api::RebootStatus> reboot_status(const Context& context) {
   if (const auto host = context.pool.hosts.find(*reboot.current());
       host != context.pool.hosts.end()) {
     if (out.plan.step == RebootStep::drain) add_what_is_left(context, host->second, out.waits_for);
+    const Inhibitor* inhibitor = forbids_reboot(context.pool, host->second);
+    if (inhibitor && host->second.use.residents.empty() && out.plan.step <= RebootStep::reboot)
+      out.waits_for.push_back(host->first.text + " is " + to_text(inhibitor->reason()));
     const Rejection* not_ready = host->second.actor.rejections().why_not_ready();
     if (not_ready && out.plan.step == RebootStep::check) out.waits_for.push_back(not_ready->why);
   }

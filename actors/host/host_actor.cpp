@@ -147,11 +147,10 @@ void HostActor::follow_inhibitors(const HostContext& context, const Demand& dema
 // After a power cut of the whole pool, only its last info shows that a host had VMs.
 Needed HostActor::needed(const HostContext& context, const Demand& demand) {
   if (demand.stays_off) return {};
-  if (in_maintenance())
-    return {.reboot = demand.reboot && demand.vms == 0 && demand.may_act && demand.may_sleep &&
-                      connected()};
-  const PowerSettings& power = context.settings.power;
   const bool act = demand.may_act && !context.settings.dry_run;
+  if (in_maintenance())
+    return {.reboot = demand.reboot && demand.vms == 0 && act && demand.may_sleep && connected()};
+  const PowerSettings& power = context.settings.power;
   const bool too_early =
       (since() == context.now && (power.reserve != 0 || power.failover_hosts != 0)) ||
       context.now < rejections_.awake_until(since());

@@ -57,10 +57,11 @@ RebootOutcome RollingReboot::on(Instant now, const RebootFacts& facts) {
 }
 
 RebootOutcome RollingReboot::drain(Instant now, const RebootFacts& facts) {
-  if (facts.answers && facts.vms == 0)
+  if (facts.answers && facts.vms == 0 && facts.inhibited.empty())
     return enter(now, plan_.has_command ? RebootStep::command : RebootStep::reboot);
   if (std::exchange(vms_, facts.vms) > facts.vms) since_ = now;
   if (now - since_ < kNoVmLeaves) return {};
+  if (!facts.inhibited.empty()) return stop("it is " + facts.inhibited);
   return stop(facts.answers ? "no VM has left it for " + age_text(kNoVmLeaves)
                             : "it does not answer");
 }
@@ -70,6 +71,7 @@ RebootOutcome RollingReboot::reboot(Instant now, const RebootFacts& facts) {
   if (facts.answers && plan_.boot.text.empty()) plan_.boot = facts.boot;
   if (facts.answers && facts.boot != plan_.boot) return enter(now, RebootStep::check);
   if (now - since_ < kRebootTimeout) return {};
+  if (facts.answers && !facts.inhibited.empty()) return stop("it is " + facts.inhibited);
   return stop(facts.answers ? "it has not rebooted; see nemuri tail"
                             : "it has not returned; look at its console");
 }

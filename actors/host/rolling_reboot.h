@@ -16,6 +16,7 @@ struct RebootFacts {
   BootId boot{};
   bool is_checked = false;      ///< the checks after this boot are over
   std::string why_not_ready{};  ///< about its storage or networks
+  std::string inhibited{};      ///< why it must stay awake; empty: it need not
 };
 
 struct RebootOutcome {

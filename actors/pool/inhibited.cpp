@@ -59,6 +59,18 @@ const Inhibitor* keeps_awake(const Pool& pool, const Host& host) {
   return out || !host.use.residents.empty() ? out : strongest(all.of_vms(), wakes);
 }
 
+const Inhibitor* forbids_reboot(const Pool& pool, const Host& host) {
+  const Inhibitors& all = pool.inhibitors;
+  const auto needs_host = [&](const Inhibitor& one) {
+    return one.wakes() && one.holder != Holder::nemuri &&
+           (!one.id.vm || host_of(pool, one) == host.name());
+  };
+  const Inhibitor* out = nullptr;
+  for (const Inhibitors::List list : {all.of(host.name()), all.of_pool(), all.of_vms()})
+    out = strongest(list, needs_host, out);
+  return out;
+}
+
 const Inhibitor* pauses(const Pool& pool) {
   if (pool.inhibitors.all().empty()) return nullptr;
   return strongest(pool.inhibitors.of_pool(),

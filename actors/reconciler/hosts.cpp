@@ -65,7 +65,8 @@ void Hosts::reconcile(Host& host) {
                 std::ssize(host.watched()),
                 !host.limits.may_get_vms};
   if (const Inhibitor* one = keeps_awake(pool_, host)) demand.inhibited = one->reason();
-  demand.reboot = pool_.reboot.current() && pool_.reboot.ends(host.name(), actor.boot());
+  demand.reboot = pool_.reboot.current() && pool_.reboot.ends(host.name(), actor.boot()) &&
+                  !forbids_reboot(pool_, host);
   demand.stays_off = awaits_failover(context_, guard_, host);
   context_.queue.set_deadline(host, actor.reconcile(turn(), host.load, demand));
   if (std::get<HostState>(before) != actor.state() && actor.state() == HostState::suspending)

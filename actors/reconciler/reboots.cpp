@@ -1,5 +1,7 @@
 #include "actors/reconciler/reboots.h"
 
+#include "actors/pool/inhibited.h"
+
 namespace actors {
 
 namespace {
@@ -66,13 +68,15 @@ RebootFacts Reboots::facts() const {
   if (!host) return {may_act, HostState::switched_off};
   const HostActor& actor = host->actor;
   const Rejection* not_ready = actor.rejections().why_not_ready();
+  const Inhibitor* inhibitor = forbids_reboot(pool_, *host);
   return {.may_act = may_act,
           .state = actor.state(),
           .answers = actor.answers(),
           .vms = Pool::needed_by(*host),
           .boot = actor.boot(),
           .is_checked = actor.record().probe_vms().empty() || host->readiness.boot == actor.boot(),
-          .why_not_ready = not_ready ? not_ready->why : ""};
+          .why_not_ready = not_ready ? not_ready->why : "",
+          .inhibited = inhibitor ? to_text(inhibitor->reason()) : ""};
 }
 
 // A drain to save power could fill a host that is emptied next.
