@@ -121,6 +121,7 @@ python_test(meters power power/meters_test.py)
 
 # The live page in a browser.
 python_test(web_page commands web/page_test.py)
+python_test(web_failure commands web/failure_test.py)
 python_test(web_dry_run commands web/dry_run_test.py)
 # /metrics, the alert rules and the dashboard, with a real Prometheus.
 python_test(web_prometheus power web/prometheus_test.py)

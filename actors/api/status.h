@@ -122,13 +122,15 @@ struct HostStatus : Usage {
   }
 };
 
-/// A VM that runs.
+/// A VM that runs, or ran when its host last answered.
 struct VmStatus : Usage {
   VmId id{};
   std::string name{};
   HostId host{};
   std::optional<HostId> also_on{};  ///< it runs twice
-  VmState state{};
+  /// As in the tail. But it is `unreachable` if the VM's host does not answer, and `stopped` if
+  /// that host is off.
+  std::string state{};
   Duration age{};                           ///< time in this state
   std::optional<std::string> last_error{};  ///< why its last migration failed
   std::int64_t vcpus = 0;
@@ -255,9 +257,11 @@ struct RedisStatus {
 /// The machines that control the pool.
 struct ControlPlane {
   std::vector<ControllerStatus> controllers{};
-  std::optional<RedisStatus> redis{};  ///< only with Sentinel
+  std::optional<RedisStatus> redis{};          ///< only with Sentinel
+  std::optional<Duration> metrics_read_ago{};  ///< none: nobody has read this leader's /metrics
   static void fields(auto& archive, auto& self) {
     archive("controllers", self.controllers)("redis", self.redis);
+    archive("metrics_read_ms_ago", self.metrics_read_ago);
   }
 };
 

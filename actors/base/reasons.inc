@@ -66,8 +66,8 @@ ROW(power_asleep, "no samples, and its power control reports that it is off or a
 ROW(power_came_on, "a person or its own clock has switched it on"),
 ROW(went_off, "is off, but not by nemuri, so it stays off; `nemuri wake` switches it on"),
 ROW(went_off_in_use,
-    "went off while it had {0n VM}, so it stays off; check the host, then switch it on with "
-    "`nemuri wake`"),
+    "went off while it had {0n VM}, so it stays off; to start them on other hosts, type `nemuri "
+    "recover {about}`; to switch it on again, type `nemuri wake {about}`"),
 ROW(confirmed_asleep, "confirmed asleep, {0d} after the command"),
 ROW(presumed_off,
     "counts as off, but its power state cannot be read; check its BMC with `nemuri wake`"),
@@ -453,6 +453,19 @@ ROW(maintenance_stuck,
     "{about}"),
 ROW(migrations_failing,
     "{0n migration} from it failed in a row; see nemuri doctor; the last: {detail}"),
+ROW(paused_by_io_error,
+    "is paused, because one of its disks is full or does not work; repair its storage, then type "
+    "`virsh -c \"$(nemuri uri)\" resume {vm}`"),
+ROW(io_error_over, "is no longer paused by an I/O error"),
+ROW(mount_lost,
+    "has lost a mount that VMs of the pool use: {detail}; repair the mount; if the host no longer "
+    "needs it, restart nemuri-agent there"),
+ROW(no_spare,
+    "its VMs would not fit on the other hosts if the {0n host} with most memory in use failed "
+    "(power.failover_hosts); add or repair a host, end a maintenance, stop VMs, or lower that setting"),
+ROW(migrates_long,
+    "has been migrating for over {0d}, and nemuri only watches, because it does not know this "
+    "migration; if it should end, type `virsh domjobabort {vm}` on {about}"),
 ROW(trouble_over, "{detail}"),
 ROW(alert_expired, "no more alerts about this (alert.lost_for), after {0n message}"),
 ROW(host_removed, "removed from conf.yaml"),

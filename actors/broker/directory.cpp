@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "actors/broker/broker.h"
+#include "actors/pool/reachability.h"
 
 namespace actors {
 
@@ -33,6 +34,11 @@ bool may_still_exist(const Pool& pool, const ports::KeptDefinition& kept) {
 
 std::optional<ports::PoolVm> Broker::find(const VmId& vm) const {
   const VmEntry& entry = pool().inventory.at(vm);
+  const auto reachability = [this](const HostId& id) {
+    const auto host = pool().hosts.find(id);
+    if (host == pool().hosts.end()) return ports::Reachability::unreachable;
+    return reachability_on(loop_.now(), pool(), host->second);
+  };
   if (const auto host = shown_host(entry)) {
     const Copy& copy = entry.on(*host);
     return {{.id = vm,
@@ -41,11 +47,16 @@ std::optional<ports::PoolVm> Broker::find(const VmId& vm) const {
              .active = entry.runs() || !copy.is_shut_off(),
              .paused = copy.state == ports::DomainState::paused,
              .saved = copy.saved == SavedMemory::fresh || copy.saved == SavedMemory::outdated,
-             .migrates = pool().is_migrating(vm)}};
+             .migrates = pool().is_migrating(vm),
+             .reachability = reachability(*host)}};
   }
   const ports::KeptDefinition* kept = definitions().find(vm);
   if (!kept || !(may_still_exist(pool(), *kept) || pool().is_in_repair(vm))) return std::nullopt;
-  return {{vm, kept->name, kept->host, kept->runs}};
+  return {{.id = vm,
+           .name = kept->name,
+           .host = kept->host,
+           .active = kept->runs,
+           .reachability = reachability(kept->host)}};
 }
 
 std::vector<ports::PoolVm> Broker::vms() const {

@@ -26,10 +26,10 @@ Result<bool> nothing_left(const Context& context, api::Progress& out) {
 }
 
 std::string why_still_there(const api::VmStatus& vm) {
-  std::string why{name_of(vm.state)};
+  std::string why{vm.state};
   if (vm.waits)
     why += ": " + vm.waits->why;
-  else if (vm.state == VmState::running)
+  else if (vm.state == name_of(VmState::running))
     why += "; if it stays, see nemuri explain " + vm.host.text;
   return fmt::format("{} on {} ({})", shown_name(vm.name, vm.id), vm.host.text, why);
 }

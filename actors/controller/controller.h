@@ -121,6 +121,8 @@ class Controller final : public ports::HypervisorListener, public ports::StoreLi
   void carry_out(const effect::Inspection& effect);
   void carry_out(const effect::ReadPower& effect);
   void carry_out(const effect::Ping& effect);
+  void carry_out(const effect::PingWitness& effect);
+  void carry_out(const effect::IdentifyBmc& effect);
   void carry_out(const effect::PlanRepair& effect);
   void carry_out(const effect::ReadCloud& effect);
   void carry_out(const effect::Act& effect);

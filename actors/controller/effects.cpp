@@ -131,6 +131,18 @@ void Controller::carry_out(const effect::Ping& effect) {
   });
 }
 
+void Controller::carry_out(const effect::PingWitness& effect) {
+  ports_.hypervisor.ping(effect.witness, [this, host = effect.host](const auto& result) {
+    if (value_of(result) == true) put(input::WitnessAnswered{host});
+  });
+}
+
+void Controller::carry_out(const effect::IdentifyBmc& effect) {
+  ports_.wake.identify(effect.host, [this, host = effect.host](const auto& result) {
+    put(input::BmcIdentified{host, value_of(result), detail_of(result)});
+  });
+}
+
 void Controller::carry_out(const effect::PlanRepair& effect) {
   if (!ports_.definitions) return;
   collector_.look({.question = {effect.host}, .as_if_off = effect.as_if_off},

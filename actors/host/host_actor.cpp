@@ -121,6 +121,7 @@ Instant HostActor::reconcile(const HostContext& context, const HostLoad& load,
   if (info_ && info_->state == ports::AgentState::down && demand.residents == 0)
     tell(context, ReportedDown{});
   if (answers()) note_power(LastPower::on);
+  check_bmc(context);
   follow_inhibitors(context, demand);
   tell(context, needed(context, demand));
   ready_in_ = time_until_ready(context.now);
@@ -190,7 +191,8 @@ void HostActor::tell(const HostContext& context, const HostEvent& event) {
       context.inhibitors.give_grace({{}, config_.name}, person->how, context.now, *person->until);
   }
   if (!outcome.change) return;
-  const Reason& why = outcome.change->reason;
+  Reason why = outcome.change->reason;
+  if (why.code == went_off_in_use) why.about = config_.name.text;  // for its advice
   const bool rejected = why.code == no_libvirt && connection_.rejected;
   report(context, rejected ? *connection_.rejected : why, outcome.change->from);
   if (why.code == manual_use) reported_idle_ = manual_use;
@@ -274,9 +276,8 @@ void HostActor::wake_failed(const HostContext& context, std::int64_t attempt, st
 
 // An unknown power state causes a wake, and a dry run wakes no host.
 void HostActor::power_read(const HostContext& context, std::optional<ports::Power> power) {
-  if (const bool on = power == ports::Power::on; power && answers() && on != record_.bmc_is_right())
-    edit_record().check_bmc(on);
-  if (state() == unreachable) power = record_.believed(power);
+  judge_reading(context, power);
+  if (state() == unreachable && power == ports::Power::off && record_.doubts_bmc()) power.reset();
   if (power || !context.settings.dry_run) tell(context, PowerRead{power});
 }
 

@@ -5,6 +5,7 @@
 // libvirt. Source: design.md §7.
 #pragma once
 
+#include "actors/host/bmc_evidence.h"
 #include "actors/host/host_load.h"
 #include "actors/host/power_machine.h"
 #include "actors/host/rejections.h"
@@ -82,6 +83,9 @@ class HostActor {
   HostState state() const { return power_.state(); }
   reactor::Instant since() const { return power_.since(); }
   const PowerMachine& power() const { return power_; }
+  const BmcEvidence& bmc() const { return bmc_; }
+  /// True if a BMC that belongs to this host has said "off" for long enough.
+  bool is_proven_off(reactor::Instant now) const;
   /// The last report of its agent.
   const std::optional<ports::HostInfo>& info() const { return info_; }
   BootId boot() const { return info_ ? info_->boot : BootId{}; }
@@ -155,6 +159,8 @@ class HostActor {
                     std::string detail);
   void wake_failed(const HostContext& context, std::int64_t attempt, std::string detail);
   void power_read(const HostContext& context, std::optional<ports::Power> power);
+  /// `names_other_host`: the BMC reports the UUID of another host of the pool.
+  void bmc_identified(const ports::BmcIdentity& identity, bool names_other_host);
 
   // People.
   void use(const HostContext& context, ManualUse how);
@@ -167,7 +173,10 @@ class HostActor {
   /// Begins a maintenance without an end, so that nemuri does not wake the host.
   void declare_dead(const HostContext& context);
   /// nemuri cuts its power, so it must not be woken afterwards.
-  void expect_power_off() { note_power(LastPower::switched_off); }
+  void expect_power_off() {
+    note_power(LastPower::switched_off);
+    bmc_.note_power_cut();
+  }
   void ask_wake_test();
   void cancel_wake_test(const HostContext& context, std::string why);
 
@@ -190,7 +199,7 @@ class HostActor {
     archive("rejections", self.rejections_)("quarantined_until", self.quarantined_until_);
     archive("record", self.record_)("unsaved", self.unsaved_)("save_at", self.save_at_);
     archive("reported_idle", self.reported_idle_)("test_alarm_ms", self.test_alarm_);
-    archive("ready_in_ms", self.ready_in_);
+    archive("ready_in_ms", self.ready_in_)("bmc", self.bmc_);
   }
 
  private:
@@ -210,6 +219,10 @@ class HostActor {
   /// True if the last report says that a person stopped the agent or shut the host down.
   bool was_stopped() const;
 
+  // These are in bmc_evidence.cpp.
+  void check_bmc(const HostContext& context);
+  void judge_reading(const HostContext& context, std::optional<ports::Power> power);
+
   // These are in wake_test.cpp.
   bool may_begin_test(const HostContext& context) const;
   void begin_test(const HostContext& context);
@@ -223,6 +236,7 @@ class HostActor {
   PowerProfile profile_;
   Duration ready_in_{};
   PowerMachine power_;
+  BmcEvidence bmc_;
   SampleGuard guard_;
   std::optional<ports::HostInfo> info_;
   bool info_wanted_ = false;

@@ -2,42 +2,84 @@
 
 #include <utility>
 
+#include "actors/ports/preflight.h"
+
 namespace actors {
 
 namespace {
 
-constexpr Duration kReadBmcAgain{60'000}, kCheckBmc{300'000};
 constexpr Duration kLookAgain{1'000};
+constexpr Duration kReadPowerEvery{5'000};
 constexpr Duration kTryAgain{15'000};  // longer than a ping, and than the next reading of the BMC
+constexpr Duration kPingInSilence{5'000}, kPingAtRest{300'000};  // of the witnesses
+/// A witness keeps its vote if one ping is lost.
+constexpr Duration kVoteLasts = 2 * kPingInSilence + ports::kWitnessTimeout;
 constexpr std::int64_t kMaxPowerOffs = 3, kMaxFailovers = 3;
 
 }  // namespace
 
-HostMonitor::Ask HostMonitor::on(reactor::Instant now, const MonitorFacts& facts) {
-  if (!facts.is_silent) silence_.reset();
-  if (!facts.answers) read_at_.reset();
+std::vector<HostMonitor::Ask> HostMonitor::on(reactor::Instant now, const MonitorFacts& facts) {
+  std::vector<Ask> out;
   if (facts.answers) repair_ended(now, false);
-  if (facts.answers &&
-      (!read_at_ || now - *read_at_ >= (facts.trusts_bmc ? kCheckBmc : kReadBmcAgain))) {
-    read_at_ = now;
-    return Ask::read_power;
+  if (!facts.is_away) silence_.reset();
+  if (facts.is_away && !silence_) silence_ = Silence{.since = now};
+  if (must_plan_again(now, facts)) out.push_back(Ask::plan_repair);
+  if (must_ping_witnesses(now, facts)) out.push_back(Ask::ping_witnesses);
+  if (!silence_) return out;
+
+  silence_->look_at = now + kLookAgain;
+  follow_quorum(now, facts);
+  if (!facts.is_silent || !facts.trusts_bmc) return out;
+  if (must_read_power(now, facts)) out.push_back(Ask::read_power);
+  const bool may_restart = facts.is_off && facts.may_repair;
+  if (now >= silence_->act_at && (may_restart || must_fence(now, facts))) {
+    silence_->act_at = now + kTryAgain;
+    out.push_back(Ask::ping);
   }
-  if (plan_again_at_ && now >= *plan_again_at_) {
-    plan_again_at_.reset();
-    if (facts.is_dead && facts.may_repair) return Ask::plan_repair;
-    if (facts.is_dead) plan_again_at_ = now + kLookAgain;
-  }
-  if (!facts.is_silent || !facts.trusts_bmc) return Ask::nothing;
-  if (!silence_) {
-    silence_ = {now, now + kLookAgain};
-    return Ask::read_power;
-  }
-  if (now < silence_->next) return Ask::nothing;
-  const Ask out = silence_->power == ports::Power::off && facts.may_repair ? Ask::plan_repair
-                  : must_fence(now, facts)                                 ? Ask::ping
-                                                                           : Ask::nothing;
-  silence_->next = now + (out == Ask::nothing ? kLookAgain : kTryAgain);
   return out;
+}
+
+bool HostMonitor::must_plan_again(reactor::Instant now, const MonitorFacts& facts) {
+  if (!plan_again_at_ || now < *plan_again_at_) return false;
+  plan_again_at_.reset();
+  if (facts.is_dead && !facts.may_repair) plan_again_at_ = now + kLookAgain;
+  return facts.is_dead && facts.may_repair;
+}
+
+// While the host answers, the pings only show people whether it has a witness.
+bool HostMonitor::must_ping_witnesses(reactor::Instant now, const MonitorFacts& facts) {
+  if (!facts.fences || (!facts.answers && !silence_)) return false;
+  const Duration pause = silence_ ? kPingInSilence : kPingAtRest;
+  if (witnesses_pinged_at_ && now - *witnesses_pinged_at_ < pause) return false;
+  witnesses_pinged_at_ = now;
+  return true;
+}
+
+// The power machine reads the BMC seldom once it says "off". Whether that is steady needs more
+// readings.
+bool HostMonitor::must_read_power(reactor::Instant now, const MonitorFacts& facts) {
+  const bool expects_off = silence_->power != ports::Power::on || silence_->power_offs > 0;
+  if (facts.is_off || !expects_off || now < silence_->read_at) return false;
+  silence_->read_at = now + kReadPowerEvery;
+  return true;
+}
+
+// A quorum also fails while another host boots, which is no sign of a partition.
+void HostMonitor::follow_quorum(reactor::Instant now, const MonitorFacts& facts) {
+  Silence& silence = *silence_;
+  const bool witness_answers = witness_at_ >= silence.since && now - *witness_at_ <= kVoteLasts;
+  if (facts.is_silent && facts.votes.is_quorum(witness_answers)) {
+    if (!silence.quorum_since) silence.quorum_since = now;
+    return;
+  }
+  silence.quorum_since.reset();
+  if (now - silence.since <= kVoteLasts) return;  // the first pings and connections are under way
+  const bool is_isolated = !witness_answers && facts.votes.answering <= 1;
+  silence.saw_partition |= !facts.leads || facts.votes.vms_are_missing || is_isolated;
+}
+
+bool HostMonitor::has_witness(reactor::Instant now) const {
+  return witness_at_ && now - *witness_at_ <= 2 * kPingAtRest + ports::kWitnessTimeout;
 }
 
 void HostMonitor::power_read(std::optional<ports::Power> power) {
@@ -46,11 +88,21 @@ void HostMonitor::power_read(std::optional<ports::Power> power) {
   silence_->was_off |= power == ports::Power::off;
 }
 
-HostMonitor::Ask HostMonitor::fence(reactor::Instant now, const MonitorFacts& facts) {
-  if (!facts.is_silent || !silence_ || !must_fence(now, facts)) return Ask::nothing;
+void HostMonitor::address_is_silent() {
+  if (silence_) silence_->awaits_identity = true;
+}
+
+bool HostMonitor::bmc_identified() {
+  return silence_ && std::exchange(silence_->awaits_identity, false);
+}
+
+bool HostMonitor::fence(reactor::Instant now, const MonitorFacts& facts) {
+  if (!silence_) return false;
+  follow_quorum(now, facts);
+  if (!must_fence(now, facts)) return false;
   ++silence_->power_offs;
-  silence_->next = now + kTryAgain;
-  return Ask::power_off;
+  silence_->act_at = now + kTryAgain;
+  return true;
 }
 
 void HostMonitor::repair_ended(reactor::Instant now, bool has_failed) {
@@ -58,12 +110,15 @@ void HostMonitor::repair_ended(reactor::Instant now, bool has_failed) {
   plan_again_at_ = failovers_ > 0 ? std::optional{now + kLookAgain} : std::nullopt;
 }
 
-// After our first attempt, the host counts as stopped, too.
 bool HostMonitor::must_fence(reactor::Instant now, const MonitorFacts& facts) const {
   const Silence& silence = *silence_;
-  return facts.may_fence && silence.power == ports::Power::on && !silence.was_off &&
-         (!facts.was_stopped || silence.power_offs > 0) && silence.power_offs < kMaxPowerOffs &&
-         now - silence.since >= kFenceAfter + facts.may_boot;
+  if (!facts.fences || !facts.may_fence || !facts.trusts_bmc || !silence.quorum_since) return false;
+  const bool stays_on = silence.power == ports::Power::on && !silence.was_off;
+  // After our first attempt, the host counts as stopped, too.
+  const bool is_shutting_down = facts.was_stopped && silence.power_offs == 0;
+  const Duration wait = silence.saw_partition ? kFenceAfterPartition : kFenceAfter;
+  return stays_on && !is_shutting_down && silence.power_offs < kMaxPowerOffs &&
+         now - *silence.quorum_since >= wait + facts.may_boot;
 }
 
 bool HostMonitor::is_news(const Reason& why) {

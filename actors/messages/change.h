@@ -49,6 +49,9 @@ enum class AlertKind {
   out_of_memory,
   key_replaced,
   reboot_stuck,
+  io_error,
+  mount_lost,
+  no_spare,
   damaged,  ///< this and `down` are sent before a controller leads, so no journal has them
   down
 };
@@ -72,6 +75,9 @@ constexpr auto names(AlertKind) {
                     "out_of_memory"sv,
                     "key_replaced"sv,
                     "reboot_stuck"sv,
+                    "io_error"sv,
+                    "mount_lost"sv,
+                    "no_spare"sv,
                     "damaged"sv,
                     "down"sv};
 }

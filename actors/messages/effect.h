@@ -112,6 +112,21 @@ struct Ping {
   static void fields(auto& archive, auto& self) { archive("host", self.host)("uri", self.uri); }
 };
 
+struct PingWitness {
+  static constexpr auto kKind = "ping_witness"sv;
+  static constexpr bool kConsequences = false;
+  HostId host;  ///< that has named the witness
+  ports::Witness witness;
+  static void fields(auto& archive, auto& self) {
+    archive("host", self.host)("witness", self.witness);
+  }
+};
+
+struct IdentifyBmc : OfHost {
+  static constexpr auto kKind = "identify_bmc"sv;
+  static constexpr bool kConsequences = false;
+};
+
 struct PowerOff : OfHost {
   static constexpr auto kKind = "power_off"sv;
   static constexpr bool kConsequences = true;
@@ -289,14 +304,16 @@ struct SendAlert {
 
 namespace actors {
 
-using Effect = std::variant<
-    effect::ReadInfo, effect::Connect, effect::Disconnect, effect::ReadStatus, effect::Search,
-    effect::Inspection, effect::ReadPower, effect::SaveDefinition, effect::UpdateMigration,
-    effect::DropDefinition, effect::Migrate, effect::ResumePostcopy, effect::Act, effect::RestartVm,
-    effect::Create, effect::SaveRecord, effect::SaveInhibitor, effect::SendCommand, effect::Probe,
-    effect::WakeHost, effect::SendAlert, effect::RestoreSnapshots, effect::ReadCloud,
-    effect::Cordon, effect::CheckRepair, effect::RepairCall, effect::SaveRepair,
-    effect::ReadProgress, effect::SaveReboot, effect::Ping, effect::PowerOff, effect::PlanRepair>;
+using Effect =
+    std::variant<effect::ReadInfo, effect::Connect, effect::Disconnect, effect::ReadStatus,
+                 effect::Search, effect::Inspection, effect::ReadPower, effect::SaveDefinition,
+                 effect::UpdateMigration, effect::DropDefinition, effect::Migrate,
+                 effect::ResumePostcopy, effect::Act, effect::RestartVm, effect::Create,
+                 effect::SaveRecord, effect::SaveInhibitor, effect::SendCommand, effect::Probe,
+                 effect::WakeHost, effect::SendAlert, effect::RestoreSnapshots, effect::ReadCloud,
+                 effect::Cordon, effect::CheckRepair, effect::RepairCall, effect::SaveRepair,
+                 effect::ReadProgress, effect::SaveReboot, effect::Ping, effect::PowerOff,
+                 effect::PlanRepair, effect::PingWitness, effect::IdentifyBmc>;
 
 /// The result of a turn.
 struct Turn {

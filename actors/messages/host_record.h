@@ -90,16 +90,16 @@ class HostRecord {
   std::optional<bool> bmc_is_right() const {
     return bmc_boot_ == boot_ || bmc_is_right_ == false ? bmc_is_right_ : std::nullopt;
   }
-  bool trusts_bmc() const { return bmc_is_right() == true; }
   bool doubts_bmc() const { return bmc_is_right() == false; }
-  /// What a reading of a silent host proves. None: nothing.
-  std::optional<ports::Power> believed(std::optional<ports::Power> reading) const {
-    return reading == ports::Power::off && doubts_bmc() ? std::nullopt : reading;
-  }
   void check_bmc(bool is_right) {
     bmc_boot_ = boot_;
     bmc_is_right_ = is_right;
   }
+  /// The address and UUID of the BMC that has proved that it belongs to this host. None: no BMC
+  /// has.
+  const std::optional<std::string>& proven_bmc() const { return proven_bmc_; }
+  void set_proven_bmc(std::optional<std::string> bmc) { proven_bmc_ = std::move(bmc); }
+  bool trusts_bmc() const { return bmc_is_right() == true && proven_bmc_; }
 
   /// An operator works on the host: no VM moves there, and nemuri neither wakes nor suspends it.
   void maintain(bool on, std::optional<reactor::Instant> until) {
@@ -149,7 +149,7 @@ class HostRecord {
     archive("duties", self.duties_)("sleep_mode", self.mode_)("sleep_took", self.sleep_took_);
     archive("slept_at", self.slept_at_)("alarm_works", self.alarm_works_);
     archive("probe_vms", self.probe_vms_)("dead", self.dead_)("bmc_boot", self.bmc_boot_);
-    archive("bmc_is_right", self.bmc_is_right_);
+    archive("bmc_is_right", self.bmc_is_right_)("proven_bmc", self.proven_bmc_);
   }
 
  private:
@@ -166,7 +166,7 @@ class HostRecord {
   std::optional<bool> maintenance_, alarm_works_, dead_;
   std::optional<LastPower> last_power_;
   std::optional<reactor::Instant> maintenance_until_;
-  std::optional<std::string> machine_, duties_;
+  std::optional<std::string> machine_, duties_, proven_bmc_;
   std::optional<BootId> boot_, bmc_boot_;
   std::optional<bool> bmc_is_right_;
   std::optional<ports::SleepMode> mode_;

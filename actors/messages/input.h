@@ -371,6 +371,23 @@ struct Pinged {
   }
 };
 
+/// An effect::PingWitness has got an answer.
+struct WitnessAnswered {
+  static constexpr auto kKind = "witness_answered"sv;
+  HostId host;
+  static void fields(auto& archive, auto& self) { archive("host", self.host); }
+};
+
+struct BmcIdentified {
+  static constexpr auto kKind = "bmc_identified"sv;
+  HostId host;
+  std::optional<ports::BmcIdentity> identity;
+  std::string why{};  ///< why `identity` is not known
+  static void fields(auto& archive, auto& self) {
+    archive("host", self.host)("identity", self.identity)("why", self.why);
+  }
+};
+
 struct PowerOffFailed {
   static constexpr auto kKind = "power_off_failed"sv;
   HostId host;
@@ -510,19 +527,18 @@ constexpr auto names(Errc) {
 
 namespace actors {
 
-using Input =
-    std::variant<input::Stats, input::Deleted, input::InfoRead, input::AgentReply, input::Connected,
-                 input::Disconnected, input::DomainEvent, input::Counted, input::StatusRead,
-                 input::Searched, input::Inspected, input::DefinitionDone, input::MigrateDone,
-                 input::ResumeDone, input::ActDone, input::CommandSent, input::WakeDone,
-                 input::PowerDone, input::WakeTestAsked, input::MaintenanceAsked, input::HostWanted,
-                 input::HostReleased, input::InhibitAsked, input::InhibitEnded, input::MoveAsked,
-                 input::CreateAsked, input::StartAsked, input::StopAsked, input::AlertDone,
-                 input::Leading, input::NotLeading, input::NewSettings, input::SettingsChecked,
-                 input::Ticked, input::SnapshotsSaved, input::SnapshotsRestored, input::ClockSet,
-                 input::Calibrated, input::RepairAsked, input::RepairCallDone, input::CloudRead,
-                 input::CordonDone, input::StandbyChanged, input::ProgressRead, input::CancelAsked,
-                 input::HostJoined, input::SamplesUnread, input::RebootAsked, input::Pinged,
-                 input::PowerOffFailed, input::RepairPlanned>;
+using Input = std::variant<
+    input::Stats, input::Deleted, input::InfoRead, input::AgentReply, input::Connected,
+    input::Disconnected, input::DomainEvent, input::Counted, input::StatusRead, input::Searched,
+    input::Inspected, input::DefinitionDone, input::MigrateDone, input::ResumeDone, input::ActDone,
+    input::CommandSent, input::WakeDone, input::PowerDone, input::WakeTestAsked,
+    input::MaintenanceAsked, input::HostWanted, input::HostReleased, input::InhibitAsked,
+    input::InhibitEnded, input::MoveAsked, input::CreateAsked, input::StartAsked, input::StopAsked,
+    input::AlertDone, input::Leading, input::NotLeading, input::NewSettings, input::SettingsChecked,
+    input::Ticked, input::SnapshotsSaved, input::SnapshotsRestored, input::ClockSet,
+    input::Calibrated, input::RepairAsked, input::RepairCallDone, input::CloudRead,
+    input::CordonDone, input::StandbyChanged, input::ProgressRead, input::CancelAsked,
+    input::HostJoined, input::SamplesUnread, input::RebootAsked, input::Pinged,
+    input::PowerOffFailed, input::RepairPlanned, input::WitnessAnswered, input::BmcIdentified>;
 
 }  // namespace actors

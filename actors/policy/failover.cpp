@@ -36,6 +36,11 @@ class Outage {
     return chosen.size() - before;
   }
 
+  /// True if each VM of the failed hosts fits, with these spares.
+  bool is_survived_with(const Sizes& spares) const {
+    return homeless_.empty() || fits(spares, *homeless_.begin());
+  }
+
  private:
   // A VM that is too large for any spare counts as the largest, so that it does not wake all hosts.
   bool fits(const Sizes& spares, Kib largest) const {
@@ -91,6 +96,15 @@ std::int64_t hosts_needed(ClusterView& cluster) {
     if (host.usable && host.vms == 0) empty.insert(host.max.memory);
   }
   return used + static_cast<std::int64_t>(Outage{cluster}.more_spares({}, empty));
+}
+
+bool lacks_spare(reactor::Instant now, const Pool& pool) {
+  if (pool.settings.power.failover_hosts == 0) return false;
+  ClusterView cluster{now, pool};
+  Sizes empty;
+  for (const HostView& host : cluster.hosts())
+    if (host.usable && host.vms == 0) empty.insert(host.max.memory);
+  return !Outage{cluster}.is_survived_with(empty);
 }
 
 }  // namespace actors

@@ -12,5 +12,7 @@ std::vector<const HostView*> failover_spares(ClusterView& cluster,
                                              std::vector<const HostView*> candidates);
 /// How many usable hosts must be awake: those with VMs, and the spares.
 std::int64_t hosts_needed(ClusterView& cluster);
+/// True if the VMs of the failed hosts would not fit, even with all usable hosts awake.
+bool lacks_spare(reactor::Instant now, const Pool& pool);
 
 }  // namespace actors

@@ -186,7 +186,8 @@ class Assessor {
   ClusterView cluster_;
 };
 
-HostFacts host_facts(const Knowledge& known, const HostId& id, std::optional<ports::Power> power) {
+HostFacts host_facts(const Knowledge& known, const HostId& id, std::optional<ports::Power> power,
+                     bool as_if_off) {
   const Pool& pool = known.pool;
   if (!pool.hosts.contains(id)) return {.name = id.text, .wakes = true};  // a reload removed it
   const Host& host = pool.hosts.at(id);
@@ -202,7 +203,9 @@ HostFacts host_facts(const Knowledge& known, const HostId& id, std::optional<por
           .wakes = state == HostState::waking,
           .known_dead = host.actor.record().is_dead(),
           .powers_off = host.actor.profile().powers_off(),
-          .power = host.actor.record().believed(power)};
+          .power = power,
+          .bmc_is_unproven = !host.actor.record().proven_bmc(),
+          .steady_in = as_if_off ? Duration{} : host.actor.bmc().steady_in(known.now)};
 }
 
 std::set<VmId> vms_of(const Knowledge& known, const HostId& host, Liveness life) {
@@ -275,7 +278,7 @@ Work work_on(const Pool& pool, const VmId& vm, const std::optional<HostId>& dead
 void open_cases(const Knowledge& known, std::optional<ports::Power> power, Findings& findings) {
   const auto& [host, vm, options] = findings.question;
   if (!host) return findings.cases.push_back({vm});
-  const HostFacts facts = host_facts(known, *host, power);
+  const HostFacts facts = host_facts(known, *host, power, findings.as_if_off);
   findings.life = judge(facts, options);
   const Liveness life = findings.life.life;
   findings.declares_dead = life == Liveness::dead && !facts.known_dead;

@@ -8,6 +8,7 @@
 #include "actors/base/text.h"
 #include "actors/pool/inhibited.h"
 #include "actors/pool/pool.h"
+#include "actors/pool/reachability.h"
 
 namespace actors {
 
@@ -21,6 +22,8 @@ constexpr Duration kPeerIsLate{600'000};     // longer than a reboot of its mach
 constexpr Duration kVmsAreSilent{30'000};    // longer than a restart of libvirtd or the agent
 constexpr Duration kNoVmLeaves{1'200'000};   // a target's boot, and then 100 GiB at 1 Gbit/s
 constexpr Duration kLongUse{6 * 3'600'000}, kLongFreeze{300'000};  // a frozen guest cannot write
+constexpr Duration kMountIsLost{60'000};   // longer than a remount, or a failover of its server
+constexpr Duration kSpareIsGone{120'000};  // longer than a restart of a host's libvirtd or agent
 constexpr std::int64_t kFailuresInARow = 3;
 constexpr Duration kCommandIsLate{5'400'000};  // longer than the timeout of its client
 constexpr Duration kRetriesEnd{7'200'000};     // far longer than a VM's cool-down
@@ -37,6 +40,35 @@ bool old_cause_is_gone(const Change& change) {
   const auto unmanaged = name_of(VmState::unmanaged);
   return change.from == unmanaged &&
          (change.to != unmanaged || std::ranges::count(kOthers, change.reason.code) > 0);
+}
+
+// Returns the host's lost mounts on which VMs of the pool have disks, for people. Empty: none.
+std::string needed_lost_mounts(const Pool& pool, const Host& host) {
+  const auto& info = host.actor.info();
+  if (!host.actor.answers() || !info || !info->facts || !info->facts->lost_mounts) return {};
+  std::string out;
+  for (const auto& mount : *info->facts->lost_mounts) {
+    const auto uses_it = [&](const auto& vm) {
+      return std::ranges::count(vm.second.attachments.backends, mount.first) > 0;
+    };
+    if (std::ranges::any_of(pool.vms, uses_it))
+      out += (out.empty() ? "" : ", ") + in_quotes(mount.first) + " (" + mount.second + ")";
+  }
+  return out;
+}
+
+// Returns a line for each VM that migrates, although this controller has no migration of it.
+std::vector<Change> foreign_migrations(const Pool& pool) {
+  std::vector<Change> out;
+  for (const auto& [id, host] : pool.hosts)
+    for (const VmId& vm : host.watched()) {
+      const Copy& copy = pool.inventory.at(vm).on(id);
+      if (!runs_here(copy.state) || !copy.leaves() || pool.migration_of(vm)) continue;
+      const Reason why = for_vm(
+          {migrates_long, {Duration{Alerts::kLongMigration}.count()}, id.text}, copy.name, vm);
+      out.push_back({ActorKind::vm, vm.text(), copy.name, {}, {}, why, {}, id.text});
+    }
+  return out;
 }
 
 }  // namespace
@@ -92,13 +124,19 @@ void Alerts::dropped(const HostId& host) {
 
 // A new controller knows the VMs of a silent host only from its agent's last report. After a power
 // cut, such a host may still boot. An empty host may be silent because a person works on it.
-void Alerts::watch(Instant now, const Host& host, bool leads) {
+//
+// A dead host with S3 looks asleep, so nemuri tries to wake it. Its VMs are missing all the same.
+void Alerts::watch(Instant now, const Pool& pool, const Host& host, bool leads) {
   const HostActor& actor = host.actor;
-  const bool silent = actor.state() == HostState::unreachable && leads;
+  const bool vms_are_missing = !host.use.residents.empty() &&
+                               reachability_on(now, pool, host) == ports::Reachability::unreachable;
+  const bool silent = leads && (actor.state() == HostState::unreachable || vms_are_missing);
+  const std::string lost_mounts = needed_lost_mounts(pool, host);
   const bool exhausted =
       actor.answers() && host.load.pressure() == ports::MemoryPressure::exhausted;
   const bool stays_short = host.said && host.said->code == memory_stays_short;
-  if (!silent && !exhausted && !stays_short && !actor.in_maintenance() && open_.empty()) return;
+  const bool has_trouble = silent || exhausted || stays_short || !lost_mounts.empty();
+  if (!has_trouble && !actor.in_maintenance() && open_.empty()) return;
   const std::string& name = host.name().text;
   const std::int64_t residents = std::ssize(host.use.residents);
   const std::int64_t vms = std::max(residents, actor.info() ? std::ssize(actor.info()->vms) : 0);
@@ -123,10 +161,28 @@ void Alerts::watch(Instant now, const Host& host, bool leads) {
     raise_if_it_lasts(AlertKind::out_of_memory, {memory_stays_short, {}, name}, now, kPeerIsLate);
   else
     over(AlertKind::out_of_memory, "its VMs fit, or leave");
+  if (!lost_mounts.empty())
+    raise_if_it_lasts(AlertKind::mount_lost, {mount_lost, {}, name, lost_mounts}, now,
+                      kMountIsLost);
+  else
+    over(AlertKind::mount_lost,
+         actor.answers() ? "no VM lacks a mount there" : "see nemuri status");
 }
 
-void Alerts::watch_inhibitors(Instant now, const Pool& pool) {
+void Alerts::watch_spare(Instant now, const Settings& settings, bool lacks_spare) {
+  const std::string& name = settings.pool;
+  if (!lacks_spare)
+    return clear(AlertKind::no_spare, name,
+                 {.code = trouble_over, .detail = "it has that room again"});
+  const Reason why{no_spare, {settings.power.failover_hosts}};
+  raise(AlertKind::no_spare, {ActorKind::pool, name, name, {}, {}, why, {}, {}}, now,
+        now + kSpareIsGone);
+}
+
+void Alerts::watch_waits(Instant now, const Pool& pool) {
   std::set<std::string> lasting;
+  for (const Change& vm : foreign_migrations(pool))
+    if (lasting.insert(vm.id).second) raise(AlertKind::in_use, vm, now, now + kLongMigration);
   for (const Inhibitor& one : pool.inhibitors.all()) {
     const bool frozen = one.id.name == name_of(ports::UseKind::freeze);
     if (one.holder == Holder::person || !one.wakes() ||
@@ -206,6 +262,8 @@ void Alerts::take_vm(Instant now, const Change& change) {
   if (!is_gone && code == snapshots_not_restored) raise(AlertKind::snapshots, change, now, now);
   if (code == autostart_failed) raise(AlertKind::not_started, change, now, now + kStorageIsLate);
   if (!is_gone || code == autostart_over) clear(AlertKind::not_started, change.id, change.reason);
+  if (code == paused_by_io_error) raise(AlertKind::io_error, change, now, now);
+  if (is_gone || code == io_error_over) clear(AlertKind::io_error, change.id, change.reason);
   if (code == ping_pong) raise(AlertKind::ping_pong, change, now, now);
   if (is_gone || code == ping_pong_over) clear(AlertKind::ping_pong, change.id, change.reason);
 }

@@ -18,15 +18,20 @@ class RollingReboot;
 
 class Alerts {
  public:
+  /// Somebody else's migration may not converge. In this time, 1 Gbit/s carries 200 GiB.
+  static constexpr std::chrono::minutes kLongMigration{30};
+
   /// Returns the alerts to send. Call it at the end of each turn.
   std::vector<Alert> on(reactor::Instant now, const AlertSettings& settings,
                         const std::vector<Change>& changes);
   /// Begins or ends the alerts about trouble that lasts on this host. Without `leads`, Redis is
   /// gone, or another controller leads.
-  void watch(reactor::Instant now, const Host& host, bool leads);
-  /// Begins or ends the alerts about a use or a command that lasts too long.
-  void watch_inhibitors(reactor::Instant now, const Pool& pool);
+  void watch(reactor::Instant now, const Pool& pool, const Host& host, bool leads);
+  /// Begins or ends the alerts about a use, a command or somebody's migration that lasts too long.
+  void watch_waits(reactor::Instant now, const Pool& pool);
   void watch_reboot(reactor::Instant now, const RollingReboot& reboot);
+  /// `lacks_spare`: the pool cannot keep the room that `power.failover_hosts` asks for.
+  void watch_spare(reactor::Instant now, const Settings& settings, bool lacks_spare);
   /// The host was removed from conf.yaml: ends its alerts.
   void dropped(const HostId& host);
   /// Alerts that were sent, and have not ended.

@@ -127,14 +127,6 @@ std::string why_stays_away(const Host& host) {
          "; see nemuri explain " + host.name().text;
 }
 
-std::string why_no_failover(const Pool& pool, const Host& host) {
-  if (pool.settings.manager) return "another manager owns its VMs";
-  if (!host.actor.config().reads_power) return "nemuri cannot read its power state";
-  if (!host.actor.profile().powers_off())
-    return "its BMC may report a suspend as off; set `sleep_mode: poweroff`";
-  return {};
-}
-
 std::string why_awake(const Pool& pool, PoolState pool_state, const Host& host) {
   if (pool.settings.dry_run) return "this is a dry run";
   if (pool_state != PoolState::leading)

@@ -32,9 +32,6 @@ std::optional<Reason> why_may_be_on(const Host& host);
 /// For people: why it is no use to wait for this host. Empty: it answers, or nemuri can wake it.
 std::string why_stays_away(const Host& host);
 
-/// Why no BMC can prove that this host is dead, for people. Empty: its BMC can.
-std::string why_no_failover(const Pool& pool, const Host& host);
-
 /// Why nemuri cannot put the host to sleep now. Empty: it can, or the host sleeps.
 std::string why_awake(const Pool& pool, PoolState state, const Host& host);
 

@@ -207,6 +207,7 @@ struct Vm {
   /// What a person, a tool or an agent is doing with the VM. nemuri does not move the VM
   /// meanwhile, unless it waits_for_memory().
   std::optional<ReasonCode> manual_action;
+  bool has_io_error = false;  ///< QEMU has paused it, because a disk has failed
   std::optional<ports::VmRequirements> requirements;  ///< what its definition needs from a host
   HostId alternative;        ///< another host that can run it; if that host changes, check again
   std::int64_t unnamed = 0;  ///< number of samples in a row without this VM
@@ -221,7 +222,8 @@ struct Vm {
     archive("max_memory_kib", self.max_memory)("unmovable", self.unmovable)("listed", self.listed);
     archive("attachments", self.attachments)("last_error", self.last_error);
     archive("manual_action", self.manual_action)("requirements", self.requirements);
-    archive("unnamed", self.unnamed)("alternative", self.alternative);
+    archive("unnamed", self.unnamed)("alternative", self.alternative)("io_error",
+                                                                      self.has_io_error);
     archive("switches_at_once", self.switches_at_once)("shared_link", self.shared_link);
     archive("reclaimable_kib", self.reclaimable)("need_since", self.need_since);
     archive("need_at", self.need_at)("qemu_differs", self.qemu_differs);

@@ -7,6 +7,16 @@
 
 namespace actors::ports {
 
+/// What nemuri knows of a VM that ran when its host last answered.
+enum class Reachability {
+  seen,         ///< its host answers
+  unreachable,  ///< its host does not answer, so the VM may or may not run
+  stopped       ///< its host is off
+};
+constexpr auto names(Reachability) {
+  return std::array{"seen"sv, "unreachable"sv, "stopped"sv};
+}
+
 /// A VM as clients see it: once, and on one host.
 struct PoolVm {
   VmId id;
@@ -15,6 +25,7 @@ struct PoolVm {
   bool active = false, paused = false;
   bool saved = false;     ///< it has a managed save image
   bool migrates = false;  ///< until it has its snapshots and its autostart flag again
+  Reachability reachability = Reachability::seen;  ///< only of an active VM
 };
 
 /// What a call needs before it may change something.

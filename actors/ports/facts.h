@@ -336,11 +336,12 @@ struct DomainStatus {
   /// The host whose agent has paused the VM for lack of memory (design.md §13). This is still set
   /// for a moment when the VM runs again.
   std::optional<HostId> paused_on{};
+  std::optional<bool> io_error{};  ///< true: QEMU has paused the VM, because a disk has failed
   static void fields(auto& archive, auto& self) {
     archive("vm", self.vm)("domain_id", self.domain_id)("state", self.state);
     archive("shutoff", self.shutoff)("has_memory", self.has_memory)("job", self.job);
     archive("name", self.name)("vcpus", self.vcpus)("max_memory_kib", self.max_memory);
-    archive("paused_on", self.paused_on);
+    archive("paused_on", self.paused_on)("io_error", self.io_error);
   }
 };
 

@@ -19,6 +19,16 @@ constexpr auto names(Power) {
   return std::array{"on"sv, "asleep"sv, "off"sv};
 }
 
+/// Says which device answers when nemuri reads a host's power state.
+struct BmcIdentity {
+  std::string address;      ///< changes when conf.yaml names another device; has no secret
+  std::string uuid{};       ///< of the server, as the BMC reports it; empty: it reports none
+  bool cuts_power = false;  ///< power_off() works, and goes to this device
+  static void fields(auto& archive, auto& self) {
+    archive("address", self.address)("uuid", self.uuid)("cuts_power", self.cuts_power);
+  }
+};
+
 class HostWake {
  public:
   virtual ~HostWake() = default;
@@ -29,12 +39,16 @@ class HostWake {
   virtual void wake(const HostId& host, int method, Done<reactor::Unit> done) = 0;
 
   /// Cuts the host's power at once, so its VMs end. Only a later read() shows whether that has
-  /// worked. Errors: refused (also if the host has no BMC), unreachable, outcome_unknown.
+  /// worked. The request goes to the device that read() asks, because only that one is checked.
+  /// Errors: refused (also if that device cannot cut power), unreachable, outcome_unknown.
   virtual void power_off(const HostId& host, Done<reactor::Unit> done) = 0;
 
   /// Reads the power state. Only the agent's info proves that a host is awake; `on` does not.
   /// Errors: refused (no method of this host can read it), unreachable, malformed.
   virtual void read(const HostId& host, Done<Power> done) = 0;
+
+  /// Asks the device that read() asks who it is. Errors: as read().
+  virtual void identify(const HostId& host, Done<BmcIdentity> done) = 0;
 };
 
 }  // namespace actors::ports

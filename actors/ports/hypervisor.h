@@ -85,8 +85,10 @@ class Hypervisor : public Migrator {
   virtual void close(const HostId& host) = 0;
 
   /// True if the machine at the address of this URI answers at all, if only by a refusal. Errors:
-  /// refused (the URI has no TCP address).
+  /// refused (the URI has no TCP address), unreachable (this machine cannot even ask).
   virtual void ping(const HostId& host, const std::string& uri, Done<bool> done) = 0;
+  /// True if another machine answers at the witness's address within kWitnessTimeout. Never fails.
+  virtual void ping(const Witness& witness, Done<bool> done) = 0;
 
   /// Reads a domain's state. A missing domain is no error, but `absent`. Errors:
   /// unreachable.

@@ -201,6 +201,19 @@ inline constexpr std::int64_t kFirstPort = 49'152, kLastPort = 49'215;
 
 inline constexpr const char* kControllerDuty = "nemuri controller";
 
+/// A gateway or storage server on a host's network. If the controller reaches it, but not the host,
+/// the fault is not the controller's own connection. Source: design.md §15.
+struct Witness {
+  static constexpr std::size_t kMax = 4;  ///< of one host
+  std::string address;                    ///< IPv4
+  std::int64_t port = 0;                  ///< TCP; a refusal is an answer, too
+  friend auto operator<=>(const Witness&, const Witness&) = default;
+  static void fields(auto& archive, auto& self) {
+    archive("address", self.address)("port", self.port);
+  }
+};
+inline constexpr reactor::Duration kWitnessTimeout{4'000};
+
 /// What only the host's agent can see.
 struct HostFacts {
   std::int64_t version = 2;  ///< from version 2, the agent answers probes
@@ -231,6 +244,10 @@ struct HostFacts {
   std::optional<std::string> access_list{};
   /// `lock_manager` in qemu.conf: "lockd" or "sanlock". None: libvirt itself locks no disks.
   std::optional<std::string> lock_manager{};
+  std::optional<std::vector<Witness>> witnesses{};
+  /// Shared mounts that the agent has seen, and that are gone or do not work, each with the cause.
+  std::optional<std::map<std::string, std::string>> lost_mounts{};
+  static constexpr std::size_t kMaxLostMounts = 16;
   static void fields(auto& archive, auto& self) {
     archive("v", self.version)("userfaultfd", self.userfaultfd)("qemu_user", self.qemu_user);
     archive("first_port", self.first_port)("last_port", self.last_port);
@@ -240,6 +257,7 @@ struct HostFacts {
     archive("objects", self.objects)("link_mbit", self.link_mbit);
     archive("migration_tls", self.migration_tls)("addresses", self.addresses);
     archive("access_list", self.access_list)("lock_manager", self.lock_manager);
+    archive("witnesses", self.witnesses)("lost_mounts", self.lost_mounts);
   }
   friend bool operator==(const HostFacts&, const HostFacts&) = default;
 };

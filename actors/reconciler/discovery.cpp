@@ -116,11 +116,17 @@ void Discovery::at_home(const Host& host, const ports::DomainStatus& status) {
   Placed placed{host.name(), host.terms.stay, moved};
   if (holds_ && holds_->contains(status.vm))
     placed.held_until = holds_->extract(status.vm).mapped();
+  const bool has_io_error = status.io_error == true;
+  const bool had_io_error = std::exchange(vm.has_io_error, has_io_error);
   vms_.tell(status.vm, placed);
   if (!waited && waits_for_memory(vm))
     context_.report(status.vm, host.name(), {.code = paused_for_memory, .about = host.name().text});
   if (waited && executes(status.state)) context_.report(status.vm, host.name(), {runs_after_pause});
   inspector_.judge(status.vm);
+  if (has_io_error != had_io_error)
+    context_.report(
+        status.vm, host.name(),
+        for_vm({has_io_error ? paused_by_io_error : io_error_over}, status.name, status.vm));
 }
 
 // libvirt leaves a paused VM paused on its target. The mark in the domain is the only state, so
@@ -210,7 +216,10 @@ void Discovery::review_copy(Host& host, const VmId& id) {
   if (has_switched(copy.state)) report_if_broken(host.name(), id);
   if (!is_alone(vm, host.name())) return pool_.inventory.mark(id, host.name(), copy.mark, {});
   if (!host.actor.connected()) return;
-  if (!copy.alone_since && !copy.is_superseded()) seek(id, host);
+  // libvirt shows a VM that it starts like the target of a migration. Such a VM has left no host.
+  const bool is_starting = host.starts.contains(id) || copy.job != ports::Job::migration;
+  const bool may_have_left = copy.state != DomainState::paused_migrating || !is_starting;
+  if (!copy.alone_since && !copy.is_superseded() && may_have_left) seek(id, host);
   const reactor::Instant since = copy.alone_since.value_or(context_.now);
   const Duration limit =
       copy.is_superseded() ? kSupersededFor : pool_.settings.migration.resume_timeout;

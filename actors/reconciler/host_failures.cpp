@@ -1,120 +1,140 @@
 #include "actors/reconciler/host_failures.h"
 
-#include "actors/pool/blockers.h"
 #include "actors/pool/inhibited.h"
+#include "actors/pool/quorum.h"
 
 namespace actors {
 
 namespace {
 
 bool is_watched(const Pool& pool, const Host& host) {
-  return pool.settings.power.on_failure != OnFailure::alert && !pool.settings.dry_run &&
-         why_no_failover(pool, host).empty();
-}
-
-// A new controller knows the VMs of a silent host only from its agent's last report.
-bool had_vms(const Host& host) {
-  const HostActor& actor = host.actor;
-  const bool is_new = actor.connection().verified_uri.empty();
-  return !actor.record().is_dead() && (!host.use.residents.empty() || host.use.moves > 0 ||
-                                       (is_new && actor.info() && !actor.info()->vms.empty()));
-}
-
-// A host that sleeps unwatched may have woken, or rebooted, behind a cut.
-bool is_known_off(const Host& host) {
-  const HostActor& actor = host.actor;
-  if (actor.state() == HostState::switched_off || actor.power().reads_off()) return true;
-  if (actor.state() == HostState::asleep)
-    return actor.profile().is_watched() && !why_may_be_on(host);
-  return actor.in_maintenance() && actor.state() != HostState::waking;
-}
-
-// True if most other hosts that may be on answer, and all that have VMs. Otherwise a switch, the
-// power of the whole pool or this controller is the likelier cause.
-bool has_failed_alone(const Pool& pool, const Host& host) {
-  std::int64_t lead = 0;
-  for (const auto& [id, other] : pool.hosts) {
-    const HostActor& actor = other.actor;
-    if (&other == &host) continue;
-    if (!actor.connected() && had_vms(other)) return false;
-    lead += actor.answers() ? 1 : is_known_off(other) ? 0 : -1;
-  }
-  return lead > 0;
+  return pool.settings.power.on_failure != OnFailure::alert && why_no_failover(pool, host).empty();
 }
 
 }  // namespace
 
-// A controller that has not seen the host go off takes it for asleep.
+// A controller that has not seen the host go off takes it for asleep. If most other hosts are
+// missing, too, the power of the whole pool has probably failed, and a wake is right.
 bool awaits_failover(const TurnContext& context, const PoolGuard& guard, const Host& host) {
-  constexpr std::chrono::minutes kFailoverBegins{2};
+  constexpr std::chrono::minutes kFailoverBegins{3};
   const HostActor& actor = host.actor;
   const Pool& pool = context.pool;
-  return actor.state() == HostState::asleep && is_watched(pool, host) && had_vms(host) &&
-         actor.record().trusts_bmc() && context.now - actor.since() < kFailoverBegins &&
-         !pauses(pool) && (!guard.synced() || has_failed_alone(pool, host));
+  if (actor.state() != HostState::asleep || context.now - actor.since() >= kFailoverBegins)
+    return false;
+  if (!is_watched(pool, host) || pool.settings.dry_run || pauses(pool)) return false;
+  if (!had_vms(host) || !actor.record().trusts_bmc()) return false;
+  const Votes votes = votes_on(pool, host);
+  return !guard.synced() || (!votes.vms_are_missing && votes.answering > votes.missing);
 }
 
-// A BMC that was wrong is read again with each setting, because `nemuri recover` needs it, too.
 void HostFailures::reconcile(Host& host) {
-  const MonitorFacts unwatched{.answers = host.actor.record().doubts_bmc() && host.actor.answers()};
-  if (pool_.settings.power.on_failure == OnFailure::alert && !unwatched.answers &&
-      host.monitor.due() == reactor::Instant::max())
-    return;
-  carry_out(host, host.monitor.on(context_.now, is_watched(pool_, host) ? facts(host) : unwatched));
+  const bool watched = is_watched(pool_, host);
+  if (!watched && host.monitor.due() == reactor::Instant::max()) return;
+  const MonitorFacts known = watched ? facts(host) : MonitorFacts{};
+  for (const HostMonitor::Ask ask : host.monitor.on(context_.now, known))
+    carry_out(host, ask);
   context_.queue.set_deadline(host, host.monitor.due());
-  if (pool_.settings.power.on_failure == OnFailure::fence &&
-      host.actor.state() == HostState::unreachable &&
-      host.monitor.silent_for(context_.now) > HostMonitor::kFenceAfter &&
-      !has_failed_alone(pool_, host))
-    say(host, {.code = ReasonCode::not_fenced, .detail = "too few other hosts answer"});
+  explain_delay(host, known);
+}
+
+// Says why nothing has happened after the usual wait.
+void HostFailures::explain_delay(Host& host, const MonitorFacts& facts) {
+  const HostMonitor& monitor = host.monitor;
+  if (!facts.is_silent || monitor.silent_for(context_.now) <= HostMonitor::kFenceAfter) return;
+  const auto keep_power = [&](const char* why) {
+    say(host, {.code = ReasonCode::not_fenced, .detail = why});
+  };
+  if (!facts.trusts_bmc)
+    return say(host, {ReasonCode::no_failover,
+                      {},
+                      host.name().text,
+                      "its BMC has not proved that it belongs to this host"});
+  if (!facts.fences || host.actor.state() != HostState::unreachable) return;
+  if (monitor.lacks_quorum())
+    return keep_power("too few other hosts or witnesses answer, so the network may be the cause");
+  if (monitor.saw_partition() &&
+      monitor.silent_for(context_.now) < HostMonitor::kFenceAfterPartition)
+    keep_power("the network has just failed, so nemuri waits five minutes for this host's port");
 }
 
 // After a power cut of the whole pool, a host that this controller has never heard may still boot.
 MonitorFacts HostFailures::facts(const Host& host) const {
   const HostActor& actor = host.actor;
   const PowerSettings& power = pool_.settings.power;
-  MonitorFacts out{.answers = actor.answers(), .trusts_bmc = actor.record().trusts_bmc()};
-  if (actor.connected() || guard_.why_not_leading()) return out;
-  out.is_silent =
-      had_vms(host) &&
-      context_.now - std::max(actor.heard_at(), context_.reads_since) >= power.unreachable_after;
+  MonitorFacts out{.answers = actor.answers(),
+                   .fences = power.on_failure == OnFailure::fence,
+                   .trusts_bmc = actor.record().trusts_bmc()};
+  if (actor.connected() || pool_.settings.dry_run) return out;
+  out.is_away = had_vms(host);
+  out.leads = !guard_.why_not_leading();
+  if (!out.leads) return out;
+  const Duration unheard = context_.now - std::max(actor.heard_at(), context_.reads_since);
+  out.is_silent = out.is_away && unheard >= power.unreachable_after;
+  out.is_off = actor.is_proven_off(context_.now);
   out.was_stopped = actor.record().last_power() == LastPower::switched_off;
   out.is_dead = actor.record().is_dead();
   out.may_repair = guard_.synced() && !pool_.repair && !pauses(pool_);
-  out.may_fence = out.is_silent && power.on_failure == OnFailure::fence && guard_.may_act() &&
-                  actor.state() == HostState::unreachable && !actor.in_maintenance() &&
-                  has_failed_alone(pool_, host);
+  out.may_fence =
+      guard_.may_act() && actor.state() == HostState::unreachable && !actor.in_maintenance();
+  if (out.is_away && out.fences) out.votes = votes_on(pool_, host);
   if (!actor.power().heard_once()) out.may_boot = actor.profile().up_takes;
   return out;
 }
 
-void HostFailures::carry_out(Host& host, HostMonitor::Ask ask) {
+void HostFailures::carry_out(const Host& host, HostMonitor::Ask ask) {
   const HostId& name = host.name();
   switch (ask) {
-    case HostMonitor::Ask::nothing: return;
     case HostMonitor::Ask::read_power: return context_.ask(effect::ReadPower{name});
     case HostMonitor::Ask::ping: return context_.ask(effect::Ping{name, pool_.libvirt_uri(host)});
     case HostMonitor::Ask::plan_repair: return context_.ask(effect::PlanRepair{name});
-    case HostMonitor::Ask::power_off:
-      host.actor.report(
-          context_.host_context(),
-          {ReasonCode::host_fenced, {host.monitor.silent_for(context_.now)->count()}});
-      host.actor.expect_power_off();
-      context_.touch(host);
-      return context_.ask(effect::PowerOff{name});
+    case HostMonitor::Ask::ping_witnesses:
+      for (ports::Witness& witness : witnesses_of(pool_, host))
+        context_.ask(effect::PingWitness{name, std::move(witness)});
+      return;
   }
+}
+
+void HostFailures::cut_power(Host& host) {
+  host.actor.report(context_.host_context(),
+                    {ReasonCode::host_fenced, {host.monitor.silent_for(context_.now)->count()}});
+  host.actor.expect_power_off();
+  context_.touch(host);
+  context_.ask(effect::PowerOff{host.name()});
 }
 
 void HostFailures::take(const input::PowerDone& event) {
   if (Host* host = pool_.find(event.host)) host->monitor.power_read(event.power);
 }
 
+void HostFailures::take(const input::WitnessAnswered& event) {
+  if (Host* host = pool_.find(event.host)) host->monitor.witness_answered(context_.now);
+}
+
+// If the address cannot be pinged, a steady "off" must do. A power cut needs the ping.
 void HostFailures::take(const input::Pinged& event) {
   Host* host = pool_.find(event.host);
   if (!host || !is_watched(pool_, *host)) return;
-  if (event.answers == false) return context_.ask(effect::PlanRepair{event.host, true});
-  say(*host, {.code = ReasonCode::not_fenced,
-              .detail = event.answers ? "its address still answers" : event.why});
+  const bool is_off = host->actor.is_proven_off(context_.now);
+  if (event.answers.value_or(!is_off)) {
+    const std::string why = event.answers ? "its address still answers" : event.why;
+    const ReasonCode code = is_off ? ReasonCode::no_failover : ReasonCode::not_fenced;
+    return say(*host, {code, {}, event.host.text, why});
+  }
+  host->monitor.address_is_silent();
+  context_.ask(effect::IdentifyBmc{event.host});
+}
+
+// The host's actor has this input first, and has ended the proof if the identity is another one.
+void HostFailures::take(const input::BmcIdentified& event) {
+  Host* host = pool_.find(event.host);
+  if (!host || !host->monitor.bmc_identified()) return;
+  if (!event.identity) return say(*host, {ReasonCode::no_failover, {}, event.host.text, event.why});
+  if (!host->actor.record().trusts_bmc()) return;
+  const bool is_off = host->actor.is_proven_off(context_.now);
+  if (!is_off && !event.identity->cuts_power)
+    return say(*host, {.code = ReasonCode::not_fenced,
+                       .detail = "its power state is not read by `ipmi` or `redfish`"});
+  context_.ask(effect::PlanRepair{.host = event.host, .as_if_off = !is_off});
 }
 
 void HostFailures::take(const input::PowerOffFailed& event) {
@@ -137,7 +157,10 @@ void HostFailures::take(const input::RepairPlanned& event) {
                        event.host.text,
                        has_vm ? plan.vms.front().why : plan.host.value_or("")});
   }
-  if (event.as_if_off) return carry_out(*host, host->monitor.fence(context_.now, now));
+  if (event.as_if_off) {
+    if (host->monitor.fence(context_.now, now)) cut_power(*host);
+    return;
+  }
   host->monitor.failover_begun();
   host->actor.report(
       context_.host_context(),

@@ -16,13 +16,17 @@ class HostFailures {
 
   void reconcile(Host& host);
   void take(const input::PowerDone& event);
+  void take(const input::WitnessAnswered& event);
   void take(const input::Pinged& event);
+  void take(const input::BmcIdentified& event);
   void take(const input::PowerOffFailed& event);
   void take(const input::RepairPlanned& event);
 
  private:
   MonitorFacts facts(const Host& host) const;
-  void carry_out(Host& host, HostMonitor::Ask ask);
+  void carry_out(const Host& host, HostMonitor::Ask ask);
+  void cut_power(Host& host);
+  void explain_delay(Host& host, const MonitorFacts& facts);
   void say(Host& host, const Reason& why);
 
   TurnContext& context_;

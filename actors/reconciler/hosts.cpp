@@ -2,6 +2,7 @@
 
 #include "actors/pool/blockers.h"
 #include "actors/pool/inhibited.h"
+#include "actors/pool/quorum.h"
 #include "actors/reconciler/host_failures.h"
 #include "reactor/invariant.h"
 
@@ -305,6 +306,14 @@ void Hosts::take(const input::WakeDone& event) {
 
 void Hosts::take(const input::PowerDone& event) {
   tell(event.host, [&](HostActor& host) { host.power_read(turn(), event.power); });
+}
+
+void Hosts::take(const input::BmcIdentified& event) {
+  Host* host = pool_.find(event.host);
+  if (!host || !event.identity) return;
+  host->actor.bmc_identified(*event.identity,
+                             other_owner(pool_, *host, *event.identity) != nullptr);
+  context_.touch(*host);
 }
 
 // The wake comes only at the begin of a maintenance, while its operator waits for the command.

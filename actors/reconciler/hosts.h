@@ -37,6 +37,7 @@ class Hosts {
   void take(const input::CommandSent& event);
   void take(const input::WakeDone& event);
   void take(const input::PowerDone& event);
+  void take(const input::BmcIdentified& event);
   void take(const input::WakeTestAsked& event);
   void take(const input::MaintenanceAsked& event);
   void take(const input::HostWanted& event);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "actors/policy/failover.h"
 #include "reactor/invariant.h"
 
 namespace actors {
@@ -94,8 +95,9 @@ void Reconciler::reconcile(bool changed) {
     alerts_.dropped(host);
   if (ticked_) {
     inhibitions_.tick();
-    alerts_.watch_inhibitors(context_.now, context_.pool);
+    alerts_.watch_waits(context_.now, context_.pool);
     alerts_.watch_reboot(context_.now, context_.pool.reboot);
+    watch_spare();
     cloud_.tick();
     migrations_.tick();
     discovery_.resume_arrivals();
@@ -124,12 +126,21 @@ void Reconciler::reconcile(bool changed) {
   reboots_.save();
 }
 
+// This reads all VMs, so it does not run in each tick.
+void Reconciler::watch_spare() {
+  constexpr Duration kEvery{10'000};
+  if (context_.now < watch_spare_at_ || !guard_.synced()) return;
+  watch_spare_at_ = context_.now + kEvery;
+  alerts_.watch_spare(context_.now, context_.pool.settings,
+                      lacks_spare(context_.now, context_.pool));
+}
+
 void Reconciler::reconcile(Host& host) {
   if (leads() && guard_.synced()) checks_.check_after_boot(host);
   if (leads()) checks_.recheck(host);
   hosts_.reconcile(host);
   failures_.reconcile(host);
-  alerts_.watch(context_.now, host, leads());
+  alerts_.watch(context_.now, context_.pool, host, leads());
   cloud_.reconcile(host);
   if (leads() && guard_.synced()) commands_.autostart(host);
   commands_.go_on(host);

@@ -65,6 +65,7 @@ class Reconciler {
   void route(const input::Ticked&) { ticked_ = true; }
   void reconcile(bool changed);
   void reconcile(Host& host);
+  void watch_spare();
 
   // Each part uses only the parts above it.
   TurnContext context_;
@@ -86,6 +87,7 @@ class Reconciler {
   Moves moves_{context_, vms_, checks_, migrations_, make_policy};
   SnapshotRestorer restorer_{context_};
   Alerts alerts_;
+  reactor::Instant watch_spare_at_{};
   bool alert_failing_ = false;
   bool ticked_ = false;  ///< this turn has a tick among its inputs
 };

@@ -15,6 +15,7 @@ void Reconciler::fields(auto& archive, auto& self) {
   Inspector::fields(archive, self.inspector_);
   Discovery::fields(archive, self.discovery_);
   archive("alerts", self.alerts_)("alert_failing", self.alert_failing_);
+  archive("watch_spare_at", self.watch_spare_at_);
 }
 
 std::string Reconciler::snapshot() const {

@@ -105,6 +105,12 @@ class Judge {
   // Any host can falsely claim to run the VM. So two parts that fit are never destroyed unasked.
   Verdict runs_beside_parts() const {
     const Copy& whole = *complete_[0];
+    if (parts_.size() == 1 && parts_[0]->migrates &&
+        parts_[0]->state == DomainState::paused_migrating)
+      return plan_.refuse(
+          "is complete on {0}, and libvirt on {1} still works on a migration of it. Try again in "
+          "a moment. If nothing changes for some minutes, type `virsh destroy {2}` on {1}.",
+          whole.host.text, parts_[0]->host.text, vm_.name);
     const auto failed = [](const Copy* part) { return is_failed(part->state); };
     if (options_.keep == whole.host ||
         (!options_.keep && !is_pair() && std::ranges::all_of(parts_, failed)))
@@ -208,10 +214,22 @@ HostVerdict judge(const HostFacts& host, const RepairOptions& options) {
     return is(Liveness::unclear,
               " is suspended, says its BMC, so its VMs may continue. Switch it off.");
   if (host.known_dead) return is(Liveness::dead, " already counts as dead.");
-  if (host.power == Power::off && host.powers_off)
+  const bool reads_off = host.power == Power::off && host.powers_off;
+  if (reads_off && !host.bmc_is_unproven && host.steady_in == Duration{})
     return is(Liveness::dead, " is off, says its BMC.");
   if (options.host_is_off)
     return is(Liveness::dead, " does not answer, and you say that it is off.");
+  if (reads_off && host.bmc_is_unproven)
+    return is(
+        Liveness::unclear,
+        " does not answer. Its BMC says that it is off, but has not proved that it belongs to "
+        "this host. Make sure that the host is off, then add --host-is-off.");
+  if (reads_off)
+    return is(
+        Liveness::unclear,
+        " does not answer, and its BMC has only just said that it is off, which a BMC also "
+        "does when it resets. Try again in a minute, or add --host-is-off if you have cut its "
+        "power.");
   return is(Liveness::unclear,
             " does not answer, but no BMC proves that it is off, so its VMs may still run. Cut its "
             "power, then add --host-is-off.");

@@ -20,10 +20,10 @@ struct Copy {
   HostId host;
   DomainState state = DomainState::shut_off;
   std::int64_t domain_id = 0;
-  bool migrates = false;  ///< libvirt has a migration job for it
-  bool persistent = true;
-  bool old = false;    ///< the VM has run on another host since
-  bool saved = false;  ///< somebody has saved the VM's memory there
+  bool migrates = false;   ///< libvirt has a migration job for it
+  bool persistent = true;  ///< of an active copy without `definition`, this is only assumed
+  bool old = false;        ///< the VM has run on another host since
+  bool saved = false;      ///< somebody has saved the VM's memory there
   bool has_snapshots = false;
   bool in_maintenance = false;
   std::optional<DefinitionSummary> definition{};  ///< none: it could not be read
@@ -64,6 +64,8 @@ struct HostFacts {
   bool known_dead = false;
   bool powers_off = false;              ///< false: it sleeps in S3, which most BMCs report as off
   std::optional<ports::Power> power{};  ///< none: nemuri cannot read it
+  bool bmc_is_unproven = false;         ///< the BMC may belong to another server
+  Duration steady_in{};                 ///< the BMC must say "off" for so much longer
 };
 
 enum class Liveness { answers, sleeps, dead, unclear };

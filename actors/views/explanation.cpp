@@ -8,6 +8,7 @@
 #include "actors/pool/blockers.h"
 #include "actors/pool/inhibited.h"
 #include "actors/pool/memory.h"
+#include "actors/pool/reachability.h"
 #include "actors/pool/vm_lookup.h"
 #include "actors/views/status.h"
 
@@ -58,9 +59,16 @@ class Explainer {
       say("now", to_text(for_vm(pool_.migration_of(id)->reason(), vm.name, id)));
       return whole(vm.name, name_of(actor.state()), actor.since());
     }
+    if (const std::string_view state = shown_state(now_, pool_, vm);
+        state != name_of(actor.state())) {
+      say("now", "its host does not answer; see nemuri explain " + actor.host().text);
+      return whole(vm.name, state, pool_.hosts.at(actor.host()).actor.since());
+    }
     if (waits_for_memory(vm))
       say("paused", Reason{.code = ReasonCode::paused_for_memory, .about = actor.host().text});
-    if (const auto ends = ends_of(pool_.inventory.at(id)))
+    if (vm.has_io_error)
+      say("now", for_vm({ReasonCode::paused_by_io_error}, vm.name, id));
+    else if (const auto ends = ends_of(pool_.inventory.at(id)))
       say("now", "somebody migrates it from " + ends->source.text + " to " + ends->target.text);
     else if (const auto why = why_fixed(now_, pool_, id))
       say("now", *why);

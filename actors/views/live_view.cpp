@@ -4,6 +4,7 @@
 
 #include "actors/base/json.h"
 #include "actors/pool/memory.h"
+#include "actors/pool/reachability.h"
 #include "actors/views/status.h"
 
 namespace actors {
@@ -14,11 +15,11 @@ namespace {
 
 // Returns [id, name, state, CPU use, maximum memory, CPU wait, target host]. CPU is in milli-cores,
 // memory in KiB.
-Json vm_view(const Pool& pool, const Host& host, const VmId& id) {
+Json vm_view(Instant now, const Pool& pool, const Host& host, const VmId& id) {
   const Vm& vm = pool.vms.at(id);
   return {id.text(),
           vm.name,
-          name_of(vm.actor.state()),
+          shown_state(now, pool, vm),
           host.load.latest(id).count,
           vm.max_memory.count,
           host.load.cpu_wait(id).count,
@@ -53,7 +54,7 @@ Json host_view(Instant now, const Pool& pool, const EnergyAccounts& accounts, co
   if (!accounts.is_metered(host.name())) out["e"] = true;
   if (std::string text = why(now, pool, accounts, host); !text.empty()) out["y"] = std::move(text);
   for (const VmId& id : host.use.residents)
-    out["v"].push_back(vm_view(pool, host, id));
+    out["v"].push_back(vm_view(now, pool, host, id));
   return out;
 }
 
@@ -69,7 +70,12 @@ Json live_view(Instant now, const Reconciler& reconciler, const EnergyAccounts& 
       {"dry_run", pool.settings.dry_run},
       {"power", {power.now, power.all_awake, power.ideal}},
       {"today", {today.total(), today.all_awake, today.ideal, today.metered_ms, today.covered_ms}},
+      {"alerts", Json::array()},
       {"hosts", Json::array()}};
+  for (const Alert& alert : reconciler.alerts().open())
+    out["alerts"].push_back({{"name", alert.name},
+                             {"for_ms", (now - alert.since).count()},
+                             {"text", to_text(alert.reason)}});
   if (!reconciler.leads())
     out["why"] = *reconciler.why_not_leading();
   else if (reconciler.why_held())

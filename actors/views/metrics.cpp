@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "actors/base/json_text.h"
+#include "actors/pool/reachability.h"
 
 namespace actors {
 
@@ -44,10 +45,16 @@ std::string label(const Host& host) {
   return label("host", host.name().text);
 }
 
-template <class Enum, class Count>
-void count_states(Text& text, Enum, const Count& of) {
-  for (std::size_t i = 0; i < names(Enum{}).size(); ++i)
-    text.line(label("state", names(Enum{})[i]), std::to_string(of(static_cast<Enum>(i))));
+void add_vms(Text& text, reactor::Instant now, const Pool& pool) {
+  std::map<std::string_view, std::int64_t> counts{{name_of(ports::Reachability::unreachable), 0},
+                                                  {name_of(ports::Reachability::stopped), 0}};
+  for (const std::string_view state : names(VmState{}))
+    counts[state] = 0;
+  for (const auto& [id, vm] : pool.vms)
+    ++counts[shown_state(now, pool, vm)];
+  text.metric("nemuri_vms", "gauge", "VMs by state.");
+  for (const auto& [state, count] : counts)
+    text.line(label("state", state), std::to_string(count));
 }
 
 void add_hosts(Text& text, const Pool& pool, const EnergyAccounts& accounts) {
@@ -167,8 +174,8 @@ void add_alerts(Text& text, const Alerts& alerts) {
 
 }  // namespace
 
-std::string metrics_of(const Controller& controller, const EnergyAccounts& accounts,
-                       const TurnTimes& turns) {
+std::string metrics_of(reactor::Instant now, const Controller& controller,
+                       const EnergyAccounts& accounts, const TurnTimes& turns) {
   const Reconciler& reconciler = controller.reconciler();
   const Pool& pool = reconciler.pool();
   Text text;
@@ -176,12 +183,14 @@ std::string metrics_of(const Controller& controller, const EnergyAccounts& accou
   text.line("",
             reconciler.pool_state() == PoolState::leading && !pool.settings.dry_run ? "1" : "0");
   text.metric("nemuri_hosts", "gauge", "Hosts by state.");
-  count_states(text, HostState{}, [&](HostState state) {
-    return std::ranges::count_if(
-        pool.hosts, [&](const auto& host) { return host.second.actor.state() == state; });
-  });
-  text.metric("nemuri_vms", "gauge", "VMs by state.");
-  count_states(text, VmState{}, [&](VmState state) { return pool.in_state(state).size(); });
+  for (const std::string_view state : names(HostState{})) {
+    const auto is_in_state = [&](const Host* host) {
+      return name_of(host->actor.state()) == state;
+    };
+    text.line(label("state", state),
+              std::to_string(std::ranges::count_if(pool.in_order(), is_in_state)));
+  }
+  add_vms(text, now, pool);
   text.metric("nemuri_turns_total", "counter", "Rounds in which nemuri took decisions.");
   text.line("", std::to_string(turns.count));
   text.metric("nemuri_turn_seconds_total", "counter", "Time that these rounds took.");

@@ -14,7 +14,7 @@ struct TurnTimes {
   std::int64_t slow = 0;  ///< turns of 50 ms or more
 };
 
-std::string metrics_of(const Controller& controller, const EnergyAccounts& accounts,
-                       const TurnTimes& turns);
+std::string metrics_of(reactor::Instant now, const Controller& controller,
+                       const EnergyAccounts& accounts, const TurnTimes& turns);
 
 }  // namespace actors

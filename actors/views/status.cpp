@@ -6,6 +6,8 @@
 #include "actors/pool/inhibited.h"
 #include "actors/pool/memory.h"
 #include "actors/pool/migration_facts.h"
+#include "actors/pool/quorum.h"
+#include "actors/pool/reachability.h"
 #include "actors/pool/vm_lookup.h"
 
 namespace actors {
@@ -126,9 +128,14 @@ std::optional<Wait> vm_waits(Instant now, const Reconciler& reconciler, const Vm
   const Vm& vm = pool.vms.at(id);
   const HostActor& host = pool.hosts.at(vm.actor.host()).actor;
   const std::string& here = vm.actor.host().text;
-  if (host.state() == HostState::switched_off) return Wait{here + " is off, so the VM has stopped"};
-  if (host.state() == HostState::unreachable && reconciler.leads())
+  const ports::Reachability reachability =
+      reachability_on(now, pool, pool.hosts.at(vm.actor.host()));
+  if (reachability == ports::Reachability::stopped)
+    return Wait{here + " is off, so the VM has stopped"};
+  if (reachability == ports::Reachability::unreachable ||
+      (host.state() == HostState::unreachable && reconciler.leads()))
     return Wait{here + " does not answer, so the VM may have stopped"};
+  if (vm.has_io_error) return wait_of(now, for_vm({ReasonCode::paused_by_io_error}, vm.name, id));
   if (vm.actor.state() == VmState::stranded) return Wait{"the repair of its broken migration"};
   if (const auto left = superseded_on(pool.inventory.at(id)))
     return Wait{"an incomplete copy is left on " + left->text +
@@ -156,7 +163,7 @@ bool is_notable(const api::VmStatus& vm) {
   using enum ReasonCode;
   constexpr std::array kNormal{held,     held_manually, held_to_measure, held_by_predecessor,
                                excluded, inhibited,     in_use};
-  return vm.target || vm.also_on || vm.state == VmState::pending ||
+  return vm.target || vm.also_on || vm.state == name_of(VmState::pending) ||
          vm.cpu_wait >= api::kNotableCpuWait ||
          (vm.waits && std::ranges::count(kNormal, vm.waits->code) == 0);
 }
@@ -213,7 +220,7 @@ api::InhibitorStatus inhibitor_status(Instant now, const Pool& pool, const Inhib
           one.holder,  one.why,      now - one.since, time_left(now, subject.reason.clears_at)};
 }
 
-std::vector<std::string> warnings_of(const Pool& pool) {
+std::vector<std::string> warnings_of(Instant now, const Pool& pool) {
   std::vector<std::string> out = unused_excludes(pool);
   for (std::string& one : out)
     one = to_text({.code = ReasonCode::exclude_without_vm, .detail = one});
@@ -221,11 +228,8 @@ std::vector<std::string> warnings_of(const Pool& pool) {
     out.push_back(to_text({.code = ReasonCode::rule_without_vm, .detail = names}));
   for (const Host* host : pool.in_order()) {
     const auto& info = host->actor.info();
-    std::string why = why_no_failover(pool, *host);
-    if (why.empty() && host->actor.answers() && !host->actor.record().trusts_bmc() &&
-        !pool.settings.dry_run)
-      why = "its BMC does not say that it is on";
-    if (pool.settings.power.on_failure != OnFailure::alert && !why.empty())
+    const bool acts = pool.settings.power.on_failure != OnFailure::alert;
+    if (const std::string why = acts ? why_not_covered(now, pool, *host) : ""; !why.empty())
       out.push_back("host.on_failure does not cover " + host->name().text + ": " + why);
     if (host->actor.may_sleep() && host->actor.record().sleeps() == 0 && info && info->facts &&
         !info->facts->services.empty())
@@ -281,8 +285,9 @@ api::VmStatus vm_status(Instant now, const Reconciler& reconciler, const VmId& i
   api::VmStatus out{usage_on(host, pool.average(id), host.load.cpu_wait(id), host.load.io(id)), id,
                     vm.name, host.name()};
   out.also_on = duplicate_on(pool.inventory.at(id));
-  out.state = vm.actor.state();
-  out.age = now - vm.actor.since();
+  out.state = shown_state(now, pool, vm);
+  const bool is_own_state = out.state == name_of(vm.actor.state());
+  out.age = now - (is_own_state ? vm.actor.since() : host.actor.since());
   out.last_error = vm.last_error;
   out.vcpus = bounded(vm.vcpus);
   out.max_memory = bounded(vm.max_memory);
@@ -296,7 +301,7 @@ api::VmStatus vm_status(Instant now, const Reconciler& reconciler, const VmId& i
   else if (const auto ends = ends_of(pool.inventory.at(id)))  // somebody else migrates it
     out.target = ends->target;
   out.waits = vm_waits(now, reconciler, id);
-  if (out.state == VmState::running) add_deferred_move(pool, out);
+  if (vm.actor.state() == VmState::running) add_deferred_move(pool, out);
   out.notable = is_notable(out);
   return out;
 }
@@ -330,7 +335,7 @@ api::Status status_of(Instant now, const Reconciler& reconciler) {
   for (const InactiveVm& vm : inactive_vms(pool))
     out.shut_off.push_back(inactive_status(now, pool, vm));
   add_new_vms(now, pool, out.shut_off);
-  if (reconciler.synced()) out.warnings = warnings_of(pool);
+  if (reconciler.synced()) out.warnings = warnings_of(now, pool);
   out.migrations = migrations_of(now, pool);
   for (const Inhibitor& one : pool.inhibitors.all())
     if (one.what != Inhibit::nothing) out.inhibitors.push_back(inhibitor_status(now, pool, one));

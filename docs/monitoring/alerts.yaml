@@ -35,7 +35,27 @@ groups:
       - alert: NemuriHostFaulty
         expr: nemuri_alert{alert="faulty"}
         annotations:
-          summary: Host {{ $labels.name }} does not sleep or wake. Check its power and BMC with `nemuri wake {{ $labels.name }}`.
+          summary: Host {{ $labels.name }} went off with its VMs, or does not sleep or wake. `nemuri status` says what to do.
+
+      - alert: NemuriHostUnreachable
+        expr: nemuri_alert{alert="unreachable"}
+        annotations:
+          summary: Host {{ $labels.name }} does not answer. If it is dead, `nemuri recover {{ $labels.name }}` starts its VMs elsewhere.
+
+      - alert: NemuriVmIoError
+        expr: nemuri_alert{alert="io_error"}
+        annotations:
+          summary: VM {{ $labels.name }} is paused, because one of its disks is full or does not work. Repair its storage, and resume it.
+
+      - alert: NemuriMountLost
+        expr: nemuri_alert{alert="mount_lost"}
+        annotations:
+          summary: Host {{ $labels.name }} has lost a mount that VMs use. `nemuri status` names it.
+
+      - alert: NemuriNoSpare
+        expr: nemuri_alert{alert="no_spare"}
+        annotations:
+          summary: Pool {{ $labels.name }} has too little room for the VMs of a failed host (power.failover_hosts).
 
       # nemuri repairs most broken migrations within this time.
       - alert: NemuriVmStranded
@@ -47,12 +67,18 @@ groups:
       - alert: NemuriVmLost
         expr: nemuri_alert{alert="lost"}
         annotations:
-          summary: VM {{ $labels.name }} was lost during a migration. `nemuri recover` starts it again (docs/failures.md).
+          summary: VM {{ $labels.name }} was lost during a migration, or with its host. `nemuri recover {{ $labels.id }}` starts it again.
 
       - alert: NemuriVmRunsTwice
         expr: nemuri_alert{alert="twice"}
         annotations:
           summary: VM {{ $labels.name }} runs on two hosts, which can destroy its disk. `nemuri tail --vm {{ $labels.id }}` names them.
+
+      # All other kinds of docs/alerts.md, also those of later versions.
+      - alert: NemuriAlert
+        expr: nemuri_alert{alert!~"held|faulty|unreachable|io_error|mount_lost|no_spare|stranded|lost|twice"}
+        annotations:
+          summary: nemuri has the alert {{ $labels.alert }} about {{ $labels.name }}. `nemuri status` says what to do.
 
       - alert: NemuriVmsWaitForCpu
         expr: nemuri_host_cpu_wait_cores > 0.1 * nemuri_host_cpu_capacity_cores

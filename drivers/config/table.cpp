@@ -232,18 +232,18 @@ Table power(actors::PowerSettings& p, DriverSettings& d) {
 }
 
 Table host_health(actors::Settings& s) {
-  return {
-      {"host.unreachable_after", time(s.power.unreachable_after, 2 * kSecond, kHour),
-       "A host without plausible samples for this time is `unreachable`: nemuri moves no VM "
-       "from or to it. Agents send a sample each second."},
-      {"host.on_failure", choice_of(s.power.on_failure),
-       "What to do if a host with VMs fails. `restart`: start them elsewhere, once its BMC says "
-       "that it is off. `fence`: also cut the power of a host that hangs. See failures.md."},
-      {"host.max_unreachable", share(s.guard.max_unreachable_pct, 1, 100),
-       "If more hosts (and at least two) are unreachable, nemuri starts nothing new, because "
-       "the cause is probably the network. Hosts in maintenance do not count."},
-      {"host.quarantine", time(s.migration.quarantine, kSecond, kDay),
-       "If a migration loses a VM, its target gets no VMs for this time."}};
+  return {{"host.unreachable_after", time(s.power.unreachable_after, 2 * kSecond, kHour),
+           "A host without plausible samples for this time is `unreachable`: nemuri moves no VM "
+           "from or to it. Agents send a sample each second."},
+          {"host.on_failure", choice_of(s.power.on_failure),
+           "What to do if a host with VMs fails. `restart`: start them elsewhere, once its BMC has "
+           "said for a minute that it is off. `fence`: also cut the power of a host that hangs. "
+           "See failures.md."},
+          {"host.max_unreachable", share(s.guard.max_unreachable_pct, 1, 100),
+           "If more hosts (and at least two) are unreachable, nemuri starts nothing new, because "
+           "the cause is probably the network. Hosts in maintenance do not count."},
+          {"host.quarantine", time(s.migration.quarantine, kSecond, kDay),
+           "If a migration loses a VM, its target gets no VMs for this time."}};
 }
 
 Table alerts(actors::AlertSettings& a, AlertCommand& c) {

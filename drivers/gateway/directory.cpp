@@ -13,12 +13,32 @@
 namespace drivers::gateway {
 
 using actors::ports::KeptDefinition;
+using actors::ports::Reachability;
 
 namespace {
 
+// The VM of a failed host stays active. If it were shut off, tools would try to start it.
 virDomainState state_of(const PoolVm& vm) {
   if (!vm.active) return VIR_DOMAIN_SHUTOFF;
+  if (vm.reachability == Reachability::stopped) return VIR_DOMAIN_CRASHED;
+  if (vm.reachability == Reachability::unreachable) return VIR_DOMAIN_NOSTATE;
   return vm.paused ? VIR_DOMAIN_PAUSED : VIR_DOMAIN_RUNNING;
+}
+
+std::uint32_t list_flag_of(virDomainState state) {
+  if (state == VIR_DOMAIN_RUNNING) return VIR_CONNECT_LIST_DOMAINS_RUNNING;
+  if (state == VIR_DOMAIN_PAUSED) return VIR_CONNECT_LIST_DOMAINS_PAUSED;
+  if (state == VIR_DOMAIN_SHUTOFF) return VIR_CONNECT_LIST_DOMAINS_SHUTOFF;
+  return VIR_CONNECT_LIST_DOMAINS_OTHER;
+}
+
+// `virsh dominfo` prints this.
+Message failure_message(const PoolVm& vm) {
+  const char* what = vm.reachability == Reachability::stopped ? " is off" : " does not answer";
+  return Encoder{}
+      .number(1)
+      .text("its host " + vm.host.text + what + "; see nemuri status")
+      .reply();
 }
 
 // Most flags come in pairs: the flag for "yes", and the next bit for "no".
@@ -29,12 +49,10 @@ bool passes(std::uint32_t flags, const PoolVm& vm, const KeptDefinition& kept) {
   const auto pair = [&](std::uint32_t yes, bool is) {
     return allows(yes | yes << 1, is ? yes : yes << 1);
   };
-  constexpr std::uint32_t kRunning = VIR_CONNECT_LIST_DOMAINS_RUNNING,
-                          kPaused = VIR_CONNECT_LIST_DOMAINS_PAUSED,
-                          kOff = VIR_CONNECT_LIST_DOMAINS_SHUTOFF;
-  return allows(kRunning | kPaused | kOff | VIR_CONNECT_LIST_DOMAINS_OTHER, vm.paused   ? kPaused
-                                                                            : vm.active ? kRunning
-                                                                                        : kOff) &&
+  constexpr std::uint32_t kStates =
+      VIR_CONNECT_LIST_DOMAINS_RUNNING | VIR_CONNECT_LIST_DOMAINS_PAUSED |
+      VIR_CONNECT_LIST_DOMAINS_SHUTOFF | VIR_CONNECT_LIST_DOMAINS_OTHER;
+  return allows(kStates, list_flag_of(state_of(vm))) &&
          pair(VIR_CONNECT_LIST_DOMAINS_ACTIVE, vm.active) &&
          pair(VIR_CONNECT_LIST_DOMAINS_PERSISTENT, kept.persistent || !vm.active) &&
          pair(VIR_CONNECT_LIST_DOMAINS_MANAGEDSAVE, vm.saved) &&
@@ -206,6 +224,8 @@ Message Directory::look_up(const Message& call) {
 
 std::optional<Message> Directory::read(const Message& call, const PoolVm& vm) {
   constexpr std::size_t kJobInfoWords = 23;
+  if (call.procedure == proc::get_messages && vm.active && vm.reachability != Reachability::seen)
+    return failure_message(vm);
   switch (call.procedure) {
     case proc::get_state: return Encoder{}.number(state_of(vm)).number(0).reply();
     case proc::is_active: return number_reply(vm.active ? 1 : 0);

@@ -106,6 +106,7 @@ std::optional<DomainStatus> read_once(virDomainPtr domain) {
   DomainStatus out;
   out.vm = id_of(domain);
   out.state = to_state(state, reason);
+  if (state == VIR_DOMAIN_PAUSED && reason == VIR_DOMAIN_PAUSED_IOERROR) out.io_error = true;
   out.name = virDomainGetName(domain);
   out.vcpus = info.nrVirtCpu;
   out.max_memory = {to_figure(info.maxMem)};

@@ -8,6 +8,7 @@
 #include "drivers/libvirt/domain_calls.h"
 #include "drivers/libvirt/inspection.h"
 #include "drivers/libvirt/snapshot_calls.h"
+#include "drivers/os/addresses.h"
 
 namespace drivers::libvirt {
 
@@ -140,8 +141,20 @@ void Hypervisor::ping(const HostId& host, const std::string& uri, Done<bool> don
   if (!endpoint)
     return scope_.post(
         [done] { done(Error{Errc::refused, "its libvirt_uri has no TCP address"}); });
-  reach_.ask(host.text, *endpoint, std::chrono::seconds{10},
-             [done](Echo echo) { done(echo == Echo::answer); });
+  reach_.ask(host.text, *endpoint, std::chrono::seconds{10}, [done](Echo echo) {
+    if (echo != Echo::unasked) return done(echo == Echo::answer);
+    done(Error{Errc::unreachable, "this machine finds no way to its address"});
+  });
+}
+
+// This machine answers itself, even without a cable.
+void Hypervisor::ping(const actors::ports::Witness& witness, Done<bool> done) {
+  const bool is_own =
+      std::ranges::count(os::own_addresses(), witness.address, &os::OwnAddress::address) > 0;
+  if (is_own || !reactor::is_ipv4(witness.address) || witness.address.starts_with("127."))
+    return scope_.post([done] { done(false); });
+  reach_.ask(witness.address, {witness.address, std::to_string(witness.port)},
+             actors::ports::kWitnessTimeout, [done](Echo echo) { done(echo == Echo::answer); });
 }
 
 void Hypervisor::look_up(const HostId& host, const VmId& vm, Done<DomainStatus> done) {

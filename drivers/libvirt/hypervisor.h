@@ -39,6 +39,7 @@ class Hypervisor final : public actors::ports::Hypervisor {
 
   void open(const actors::HostId& host, const std::string& uri) override;
   void close(const actors::HostId& host) override;
+  void ping(const actors::ports::Witness& witness, actors::ports::Done<bool> done) override;
   void ping(const actors::HostId& host, const std::string& uri,
             actors::ports::Done<bool> done) override;
   void look_up(const actors::HostId& host, const actors::VmId& vm,

@@ -9,6 +9,21 @@
 
 namespace drivers::libvirt {
 
+namespace {
+
+Echo echo_of(int connect_result) {
+  switch (connect_result) {
+    case 0:
+    case UV_ECONNREFUSED:
+    case UV_ECONNRESET: return Echo::answer;
+    case UV_ETIMEDOUT: return Echo::timeout;
+    case UV_EHOSTUNREACH: return Echo::no_host;
+    default: return Echo::unasked;
+  }
+}
+
+}  // namespace
+
 /// Lives on the heap until libuv has closed its socket.
 struct Reach::Question {
   Reach* reach = nullptr;  ///< null: already answered
@@ -43,24 +58,20 @@ void Reach::ask(const std::string& asker, const Endpoint& endpoint, reactor::Dur
   const auto found = [asked = std::weak_ptr{question->self}](const auto& address) {
     if (const auto still = asked.lock()) connect(**still, address.ok() ? address.value() : "");
   };
-  if (!resolver.look_up(endpoint.host, found).ok()) answer_after({}, *question, Echo::answer);
+  if (!resolver.look_up(endpoint.host, found).ok()) answer_after({}, *question, Echo::unasked);
 }
 
-// An address that cannot be used counts as an answer: libvirt then says what is wrong.
 void Reach::connect(Question& question, const std::string& address) {
   sockaddr_in6 to{};  // large enough for IPv4, too
   const bool valid =
       uv_ip4_addr(address.c_str(), question.port, reinterpret_cast<sockaddr_in*>(&to)) == 0 ||
       uv_ip6_addr(address.c_str(), question.port, &to) == 0;
   const auto connected = [](uv_connect_t* r, int result) {
-    const Echo echo = result == UV_ETIMEDOUT      ? Echo::timeout
-                      : result == UV_EHOSTUNREACH ? Echo::no_host
-                                                  : Echo::answer;
-    if (result != UV_ECANCELED) answer(*static_cast<Question*>(r->data), echo);
+    if (result != UV_ECANCELED) answer(*static_cast<Question*>(r->data), echo_of(result));
   };
   if (!valid || uv_tcp_connect(&question.connect, &question.socket,
                                reinterpret_cast<sockaddr*>(&to), connected) != 0)
-    answer_after({}, question, Echo::answer);
+    answer_after({}, question, Echo::unasked);
 }
 
 void Reach::answer_after(reactor::Duration time, Question& question, Echo echo) {

@@ -22,7 +22,8 @@ using net::endpoint_of;
 using net::is_ssh;
 
 enum class Echo {
-  answer,   ///< also a refusal, and any fault of this machine
+  answer,   ///< also a refusal
+  unasked,  ///< this machine cannot ask: it has no route, or the address is not valid
   no_host,  ///< nobody on the LAN has the address, or a router says so
   timeout
 };

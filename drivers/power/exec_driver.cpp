@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "reactor/fingerprint.h"
 #include "reactor/invariant.h"
 
 namespace drivers::power {
@@ -43,6 +44,14 @@ void ExecDriver::wake(Done<Unit> done) {
                 [argv = commands_.wake, done = std::move(done)](const ChildResult& result) {
                   done(judge_wake(argv, result));
                 });
+}
+
+// The command's arguments may contain a password.
+std::string ExecDriver::address() const {
+  reactor::Fingerprint words;
+  for (const std::string& word : commands_.read)
+    words.add(word + '\n');
+  return "power_command " + std::to_string(words.value() % 1'000'000'000);
 }
 
 void ExecDriver::read(Done<Power> done) {

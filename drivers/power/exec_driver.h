@@ -24,6 +24,7 @@ class ExecDriver final : public PowerDriver {
   bool reads() const override { return !commands_.read.empty(); }
   /// The command must print only one word: on, asleep or off.
   void read(Done<Power> done) override;
+  std::string address() const override;
 
  private:
   Commands commands_;

@@ -1,6 +1,6 @@
 #include "drivers/power/ipmi_driver.h"
 
-#include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <sstream>
 
@@ -54,8 +54,8 @@ std::vector<std::string> ipmitool_command(const IpmiSettings& bmc, const std::st
   return out;
 }
 
-// BMCs use many other codes while the host is off.
-bool never_measures(std::uint8_t code) {
+// True if the BMC will always refuse this request. It uses many other codes while the host is off.
+bool is_unsupported(std::uint8_t code) {
   constexpr std::uint8_t kUnknownCommand = 0xc1, kNoPrivilege = 0xd4, kDisabled = 0xd6;
   return code == kUnknownCommand || code == kNoPrivilege || code == kDisabled;
 }
@@ -145,12 +145,28 @@ void IpmiDriver::read_chassis(const Done<Power>& done) {
   });
 }
 
+std::string IpmiDriver::address() const {
+  return fmt::format("ipmi {} port {}", settings_.address, settings_.port);
+}
+
+// IPMI 2.0 §22.14.
+void IpmiDriver::read_uuid(Done<std::string> done) {
+  const auto get_system_guid = {0x06, 0x37};
+  request(get_system_guid, Errc::unreachable, [this, done](const Result<Reply>& reply) {
+    constexpr std::size_t kUuidBytes = 16;
+    if (!reply.ok()) return done(reply.error());
+    const auto& [code, data] = reply.value();
+    if (code != 0 && !is_unsupported(code)) return done(refusal(reply.value()));
+    done(data.size() == kUuidBytes ? fmt::format("{:02x}", fmt::join(data, "")) : std::string{});
+  });
+}
+
 void IpmiDriver::measure(Done<Milliwatts> done) {
   const auto get_power_reading = {0x2c, 0x02, 0xdc, 0x01, 0x00, 0x00};
   request(get_power_reading, Errc::unreachable, [this, done](const Result<Reply>& reply) {
     if (!reply.ok()) return done(reply.error());
     if (const auto reading = reading_of_dcmi(reply.value().data)) return done(*reading);
-    done(never_measures(reply.value().code) ? refusal(reply.value()) : error(Errc::busy, kNoWatts));
+    done(is_unsupported(reply.value().code) ? refusal(reply.value()) : error(Errc::busy, kNoWatts));
   });
 }
 

@@ -37,6 +37,10 @@ class IpmiDriver final : public PowerDriver {
   bool reads() const override { return true; }
   /// Needs two requests if the BMC does not know its ACPI power state. Each has the full timeout.
   void read(Done<Power> done) override;
+  std::string address() const override;
+  bool reads_uuid() const override { return true; }
+  /// The UUID has the byte order of the BMC's answer.
+  void read_uuid(Done<std::string> done) override;
   bool measures() const override { return true; }
   /// More logins would fill the BMC's log.
   reactor::Duration min_measure_interval() const override { return std::chrono::minutes{1}; }

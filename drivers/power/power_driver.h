@@ -48,6 +48,16 @@ class PowerDriver {
     INVARIANT(false);
   }
 
+  /// Names the device that read() asks. Another device has another text. It contains no secret.
+  virtual std::string address() const { return {}; }
+  /// True if the device may know the UUID of its server.
+  virtual bool reads_uuid() const { return false; }
+  /// Call this only if reads_uuid() is true. Empty: the device knows none. Errors: as read().
+  virtual void read_uuid(
+      Done<std::string> /*done*/) {  // NOLINT(performance-unnecessary-value-param)
+    INVARIANT(false);
+  }
+
   /// True if this driver can measure how much power the host uses.
   virtual bool measures() const { return false; }
   /// The least time between two calls of measure().

@@ -124,6 +124,7 @@ Result<System> read_system(std::string_view body) {
   System out;
   out.said = text(field(all, "PowerState")).substr(0, kMaxWordBytes);
   out.power = power_of(out.said);
+  out.uuid = text(field(all, "UUID")).substr(0, kMaxWordBytes);
   const json& reset = field(field(all, "Actions"), "#ComputerSystem.Reset");
   out.target = path_of(text(field(reset, "target")));
   out.allowed = words(field(reset, kAllowed));

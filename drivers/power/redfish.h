@@ -33,6 +33,7 @@ struct System {
   std::optional<std::vector<std::string>> allowed;  ///< allowed ResetTypes; none: not listed
   std::string action_info;  ///< path of a resource that lists the ResetTypes; empty: none
   std::string chassis{};    ///< path of the chassis, which reports the watts; empty: none
+  std::string uuid{};       ///< empty: missing
 };
 
 /// PoweringOff counts as on, because the host is not off yet. Paused counts as asleep. Errors:

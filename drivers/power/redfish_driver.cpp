@@ -238,6 +238,16 @@ void RedfishDriver::read(Done<Power> done) {
   });
 }
 
+void RedfishDriver::read_uuid(Done<std::string> done) {
+  call_.run(uuid_, std::move(done), [this](const Stop& stop) -> Result<std::string> {
+    http::Client http{stop};
+    RedfishClient bmc{settings_, http, stop};
+    const auto system = log_in_and_look(bmc);
+    if (!system.ok()) return named(system.error());
+    return system.value().uuid;
+  });
+}
+
 void RedfishDriver::measure(Done<Milliwatts> done) {
   call_.keep_thread();
   call_.run(reading_, std::move(done), [this](const Stop& stop) {

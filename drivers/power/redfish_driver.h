@@ -17,6 +17,9 @@ class RedfishDriver final : public PowerDriver {
   void power_off(Done<reactor::Unit> done) override;
   bool reads() const override { return true; }
   void read(Done<Power> done) override;
+  std::string address() const override { return "redfish " + settings_.url + settings_.system; }
+  bool reads_uuid() const override { return true; }
+  void read_uuid(Done<std::string> done) override;
   bool measures() const override { return true; }
   void measure(Done<Milliwatts> done) override;
 
@@ -35,6 +38,7 @@ class RedfishDriver final : public PowerDriver {
   std::vector<std::string> meters_;  ///< paths that may give watts, best first; empty: not known
   reactor::Result<reactor::Unit> woken_ = no_thread();
   reactor::Result<Power> power_ = no_thread();
+  reactor::Result<std::string> uuid_ = no_thread();
   reactor::Result<Milliwatts> reading_ = no_thread();
   ThreadCall call_;  ///< last member: its thread uses the others
 };

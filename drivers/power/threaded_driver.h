@@ -79,6 +79,10 @@ class ThreadedDriver final : public PowerDriver {
     else
       PowerDriver::read(done);
   }
+  std::string address() const override {
+    if constexpr (Settings::kReads) return std::string{Settings::kKind} + ' ' + settings_.url;
+    return {};
+  }
 
  private:
   const Settings settings_;

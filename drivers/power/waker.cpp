@@ -8,10 +8,20 @@
 namespace drivers::power {
 
 using actors::HostId;
+using actors::ports::BmcIdentity;
 using reactor::Errc;
 using reactor::Error;
 using reactor::Result;
 using reactor::Unit;
+
+namespace {
+
+std::string no_reader(const HostId& host) {
+  return "host " + host.text +
+         " has no `power_command:` in conf.yaml, and no wake method that reads the power state";
+}
+
+}  // namespace
 
 Waker::Waker(reactor::Loop& loop, PoolDrivers ways, std::int64_t operations)
     : loop_(loop), serve_(loop, [this] { serve(); }) {
@@ -55,28 +65,42 @@ void Waker::wake(const HostId& host, int driver, Done<Unit> done) {
   enqueue(wakes_, *ways[place], std::move(done), &PowerDriver::wake);
 }
 
+Waker::Slot* Waker::reader_of(const HostId& host) const {
+  const auto found = hosts_.find(host);
+  return found == hosts_.end() ? nullptr : found->second.reader;
+}
+
 void Waker::power_off(const HostId& host, Done<Unit> done) {
-  if (const auto found = hosts_.find(host); found != hosts_.end())
-    for (Slot* slot : found->second.wake)
-      if (slot->driver->powers_off())
-        return enqueue(wakes_, *slot, std::move(done), &PowerDriver::power_off);
-  fail(std::move(done), Errc::refused,
-       "host " + host.text + " has neither `ipmi` nor `redfish` in its `wake`");
+  Slot* reader = reader_of(host);
+  if (reader == nullptr || !reader->driver->powers_off())
+    return fail(std::move(done), Errc::refused,
+                "neither `ipmi` nor `redfish` reads the power state of host " + host.text);
+  enqueue(wakes_, *reader, std::move(done), &PowerDriver::power_off);
+}
+
+void Waker::identify(const HostId& host, Done<BmcIdentity> done) {
+  Slot* reader = reader_of(host);
+  if (reader == nullptr) return fail(std::move(done), Errc::refused, no_reader(host));
+  const BmcIdentity known{.address = reader->driver->address(),
+                          .cuts_power = reader->driver->powers_off()};
+  const Done<std::string> finish = [known,
+                                    done = std::move(done)](const Result<std::string>& uuid) {
+    if (!uuid.ok()) return done(uuid.error());
+    done(BmcIdentity{known.address, uuid.value(), known.cuts_power});
+  };
+  if (!reader->driver->reads_uuid()) return loop_.post([finish] { finish(std::string{}); });
+  enqueue(reads_, *reader, finish, &PowerDriver::read_uuid);
 }
 
 void Waker::read(const HostId& host, Done<Power> done) {
-  const auto found = hosts_.find(host);
-  if (found == hosts_.end() || found->second.reader == nullptr)
-    return fail(
-        std::move(done), Errc::refused,
-        "host " + host.text +
-            " has no `power_command:` in conf.yaml, and no wake method that reads the power state");
-  Slot& slot = *found->second.reader;
+  Slot* reader = reader_of(host);
+  if (reader == nullptr) return fail(std::move(done), Errc::refused, no_reader(host));
+  Slot& slot = *reader;
   slot.readers.push_back(std::move(done));
   if (slot.readers.size() > 1) return;
   const Done<Power> tell_all = [&slot](const Result<Power>& result) {
-    for (const auto& reader : std::exchange(slot.readers, {}))
-      reader(result);
+    for (const auto& waiting : std::exchange(slot.readers, {}))
+      waiting(result);
   };
   enqueue(reads_, slot, tell_all, &PowerDriver::read);
 }

@@ -35,6 +35,7 @@ class Waker final : public actors::ports::HostWake {
   void wake(const actors::HostId& host, int driver, Done<reactor::Unit> done) override;
   void power_off(const actors::HostId& host, Done<reactor::Unit> done) override;
   void read(const actors::HostId& host, Done<Power> done) override;
+  void identify(const actors::HostId& host, Done<actors::ports::BmcIdentity> done) override;
 
  private:
   struct Slot {
@@ -54,6 +55,8 @@ class Waker final : public actors::ports::HostWake {
   };
   using Queue = std::list<Job>;
 
+  /// Null: nothing reads the power state of this host.
+  Slot* reader_of(const actors::HostId& host) const;
   Slot* add(std::unique_ptr<PowerDriver> driver);
   void add(const actors::HostId& host, HostDrivers ways);
   template <class T>

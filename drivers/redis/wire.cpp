@@ -56,6 +56,16 @@ std::string fault_of(const InventoryVm& vm) {
 
 bool good(const HostFacts& facts) {
   constexpr std::int64_t kMaxPort = 65'535;
+  const auto is_witness = [](const actors::ports::Witness& one) {
+    return is_address(one.address) && one.port >= 1 && one.port <= kMaxPort;
+  };
+  if (const auto& all = facts.witnesses;
+      all && (all->size() > actors::ports::Witness::kMax || !std::ranges::all_of(*all, is_witness)))
+    return false;
+  const auto is_mount = [](const auto& one) { return is_text(one.first) && is_text(one.second); };
+  if (const auto& all = facts.lost_mounts;
+      all && (all->size() > HostFacts::kMaxLostMounts || !std::ranges::all_of(*all, is_mount)))
+    return false;
   return facts.version >= 1 && is_text(facts.qemu_user) &&
          std::ranges::all_of(facts.duties, is_text) &&
          std::ranges::all_of(

@@ -32,7 +32,7 @@ class Models {
   void mend(FaultKind kind, const HostId& host);
 
   SimHypervisor& hypervisor() { return hypervisor_; }
-  actors::ports::HostWake& wake() { return wake_; }
+  SimWake& wake() { return wake_; }
   actors::ports::AgentCommands& commands() { return agents_; }
   SimAgents& agents() { return agents_; }
   actors::ports::Meter& meter() { return meter_; }

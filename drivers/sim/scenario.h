@@ -61,8 +61,9 @@ struct HostModel {
   bool asleep = false;                                 ///< the host sleeps when the run begins
   Duration suspend_takes{5'000}, resume_takes{5'000};  ///< paper §II-B
   PowerModel power;
-  bool s3 = true;     ///< false: it can only power off; the two times are then shutdown and boot
-  bool alarm = true;  ///< its clock can switch it on
+  bool s3 = true;        ///< false: it can only power off; the two times are then shutdown and boot
+  bool alarm = true;     ///< its clock can switch it on
+  bool bmc_uuid = true;  ///< its BMC reports the host's system UUID
 };
 
 struct LoadStep {
@@ -164,7 +165,10 @@ enum class FaultKind {
   qemu_upgraded,      ///< the host's VMs still run the QEMU from before an upgrade
   host_dead,          ///< as host_crash, but its BMC says "off"
   address_silent,     ///< the host's address does not answer a ping
-  bmc_stale           ///< the host's BMC always says "off"
+  bmc_stale,          ///< the host's BMC always says "off"
+  bmc_swapped,        ///< the BMC addresses of this host and of the next one are swapped
+  bmc_foreign,        ///< the host's BMC address leads to a server outside the pool
+  gateway_silent      ///< the controller does not reach the gateway
 };
 constexpr auto names(FaultKind) {
   using namespace std::string_view_literals;
@@ -177,7 +181,8 @@ constexpr auto names(FaultKind) {
       "half_open"sv,         "half_told"sv,         "libvirtd_killed"sv,   "guest_off"sv,
       "host_crash"sv,        "storage_lost"sv,      "redis_gone"sv,        "redis_emptied"sv,
       "controller_killed"sv, "lease_lost"sv,        "shutdown_hangs"sv,    "switched_off"sv,
-      "qemu_upgraded"sv,     "host_dead"sv,         "address_silent"sv,    "bmc_stale"sv};
+      "qemu_upgraded"sv,     "host_dead"sv,         "address_silent"sv,    "bmc_stale"sv,
+      "bmc_swapped"sv,       "bmc_foreign"sv,       "gateway_silent"sv};
 }
 
 struct Fault {
@@ -199,7 +204,8 @@ enum class ManualActionKind {
   migrate,       ///< to the host `to`, together with its definition
   migrate_bare,  ///< `virsh migrate` without options: the definition stays on the source
   pause,
-  save,  ///< `virsh managedsave`
+  io_error,  ///< QEMU pauses the VM, because its disk fails
+  save,      ///< `virsh managedsave`
   shut_down,
   destroy,
   undefine,        ///< shut down and undefined, then defined again on `to`
@@ -211,9 +217,10 @@ enum class ManualActionKind {
 };
 constexpr auto names(ManualActionKind) {
   using namespace std::string_view_literals;
-  return std::array{"migrate"sv,   "migrate_bare"sv, "pause"sv,          "save"sv,
-                    "shut_down"sv, "destroy"sv,      "undefine"sv,       "rename"sv,
-                    "redefine"sv,  "job"sv,          "destroy_source"sv, "destroy_remains"sv};
+  return std::array{"migrate"sv,        "migrate_bare"sv, "pause"sv,   "io_error"sv,
+                    "save"sv,           "shut_down"sv,    "destroy"sv, "undefine"sv,
+                    "rename"sv,         "redefine"sv,     "job"sv,     "destroy_source"sv,
+                    "destroy_remains"sv};
 }
 
 /// True if the deed uses `to`.
@@ -268,6 +275,7 @@ struct Scenario {
   std::vector<ManualAction> deeds;  ///< virsh commands of people and tools, not of nemuri
   Duration recover_until{};         ///< until then, a careless operator types `nemuri recover`
   Duration reboot_until{};          ///< until then, an operator types `nemuri reboot`
+  Duration work_until{};            ///< until then, people and tools use the pool: see Workday
   Duration operator_until{};        ///< then the operator switches hosts on, and ends maintenances
   /// False: hosts have endless swap space, at no cost. Scenario files always have true.
   bool oom_killer = false;

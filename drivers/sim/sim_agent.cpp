@@ -52,6 +52,8 @@ void SimAgent::check() {
   }
   const bool awake = shared_.world.hosts()[host_].power == HostPower::awake;
   if (std::exchange(was_silent_, silent()) && !silent() && awake) send_info(false);
+  const bool lacks_storage = meets(FaultKind::storage_lost);
+  if (std::exchange(lacked_storage_, lacks_storage) != lacks_storage && awake) domains_changed();
 }
 
 // Nobody can restart the agent of a host that sleeps, so this waits until the host is awake.
@@ -133,6 +135,10 @@ void SimAgent::put_info() {
                            .machine = model().plan.name.text,
                            .can_suspend = model().s3,
                            .link_mbit = shared_.migrator.link().bytes_s / 125'000}}};
+  info.facts->witnesses = {{{.address = "192.0.2.1", .port = 53}}};  // the gateway
+  if (meets(FaultKind::storage_lost))
+    info.facts->lost_mounts = {{{kShare, "it is no longer mounted"}}};
+  info.uses = uses();
   if (shared_.migrator.link().encrypted) info.facts->migration_tls = true;
   info.vms.reserve(shared_.world.hosts()[host_].domains.size());
   for (const Domain& domain : shared_.world.hosts()[host_].domains) {
@@ -149,6 +155,15 @@ void SimAgent::put_info() {
       (info.autostart ? *info.autostart : info.autostart.emplace())
           .push_back(shared_.world.vms()[vm].id);
   if (!silent()) shared_.outlet.write(std::move(info));
+}
+
+std::vector<actors::ports::VmUse> SimAgent::uses() const {
+  std::vector<actors::ports::VmUse> out;
+  for (const Domain& domain : shared_.world.hosts()[host_].domains)
+    if (domain.backed_up)
+      out.push_back({shared_.world.vms()[domain.vm].id, actors::ports::UseKind::image,
+                     "a backup has its image open"});
+  return out;
 }
 
 void SimAgent::domains_changed() {
@@ -200,6 +215,8 @@ void SimAgent::probe(const actors::CommandId& id, const actors::ports::Probe& pr
         {.resource = {.id = kShare + ('/' + probe.vm->text()), .writable = true},
          .condition = meets(FaultKind::qemu_upgraded) ? Condition::replaced : Condition::ok,
          .backend = kShare});
+  for (const actors::ports::VmUse& use : uses())
+    if (use.vm == probe.vm) result.uses.push_back(use);
   const auto condition = meets(FaultKind::storage_lost) ? Condition::unavailable : Condition::ok;
   for (const actors::ports::Resource& resource : probe.resources)
     result.resources.push_back({.resource = resource, .condition = condition, .backend = kShare});

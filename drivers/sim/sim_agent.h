@@ -59,6 +59,7 @@ class SimAgent {
   void begin_anew();
   void send_info(bool fresh);
   void put_info();
+  std::vector<actors::ports::VmUse> uses() const;
   void begin_samples();
   void sample_again(int serial);
   void send_sample();
@@ -101,6 +102,7 @@ class SimAgent {
   int boots_ = 0;
   actors::ports::AgentState state_ = actors::ports::AgentState::up;  ///< as in its last host info
   bool dead_ = false, off_ = false, reboots_ = false, was_silent_ = false;
+  bool lacked_storage_ = false;
   Duration up_before_;  ///< BOOTTIME at the loop's time zero
   actors::agent::CommandValidator validator_;
   actors::agent::SuspendMachine suspend_;

@@ -20,6 +20,8 @@ class SimAgents final : public actors::ports::AgentCommands, private WorldListen
   void reconnected();
   /// A person shuts the host down.
   void stop(std::size_t host) { agents_[host]->stop(); }
+  /// The host's agent notices that a backup has begun or ended.
+  void uses_changed(std::size_t host) { agents_[host]->domains_changed(); }
   /// Passes a command to the host's agent directly, for example one that came from a real Redis.
   void hear(std::size_t host, const actors::CommandId& id,
             const actors::ports::AgentCommand& command) {

@@ -1,6 +1,9 @@
 #include "drivers/sim/sim_hypervisor.h"
 
+#include <algorithm>
 #include <utility>
+
+#include "reactor/invariant.h"
 
 namespace drivers::sim {
 
@@ -26,6 +29,7 @@ constexpr Duration kEventArrives{2};
 constexpr Duration kKeepaliveGivesUp{6'000};  // libvirt's keepalive
 constexpr Duration kRefuses{50};
 constexpr Duration kStarts{500};
+constexpr Duration kGuestShutsDown{3'000};
 
 constexpr std::string_view kHead = "<domain><uuid>", kTail = "</uuid></domain>";
 
@@ -112,11 +116,28 @@ void SimHypervisor::close(const HostId& host) {
   delayed_.erase(*place);
 }
 
-void SimHypervisor::ping(const HostId& host, const std::string& /*uri*/,
-                         actors::ports::Done<bool> done) {
-  const bool answers = world_.hosts()[world_.find(host).value()].power == HostPower::awake &&
-                       !faults_.now(FaultKind::address_silent, host);
+bool SimHypervisor::is_pingable(std::size_t host) const {
+  const Host& there = world_.hosts()[host];
+  return there.power == HostPower::awake &&
+         !faults_.now(FaultKind::address_silent, there.model.plan.name);
+}
+
+bool SimHypervisor::gateway_answers() const {
+  const auto cut_off = std::ranges::count_if(world_.hosts(), [this](const Host& host) {
+    return faults_.now(FaultKind::address_silent, host.model.plan.name);
+  });
+  return !faults_.now(FaultKind::gateway_silent) && 2 * cut_off <= std::ssize(world_.hosts());
+}
+
+void SimHypervisor::ping(const HostId& host, const std::string& /*uri*/, Done<bool> done) {
+  const bool answers = is_pingable(world_.find(host).value());
   loop_.after(answers ? kConnects : kKeepaliveGivesUp,
+              [answers, done = std::move(done)] { done(answers); });
+}
+
+void SimHypervisor::ping(const actors::ports::Witness& /*witness*/, Done<bool> done) {
+  const bool answers = gateway_answers();
+  loop_.after(answers ? kConnects : actors::ports::kWitnessTimeout,
               [answers, done = std::move(done)] { done(answers); });
 }
 
@@ -375,7 +396,9 @@ Result<Unit> SimHypervisor::do_act(std::size_t host, std::size_t vm,
   switch (call.act) {
     case DomainAct::suspend: return suspend(host, vm);
     case DomainAct::unpause: return unpause(host, vm);
-    case DomainAct::start: return start(host, vm);
+    case DomainAct::start:
+      if (!world_.hosts()[host].defined.contains(vm)) return not_found(call.vm);
+      return start(host, vm);
     case DomainAct::destroy:
     case DomainAct::discard: return destroy(host, vm, call.act);
     case DomainAct::undefine: return undefine(host, vm);
@@ -384,9 +407,9 @@ Result<Unit> SimHypervisor::do_act(std::size_t host, std::size_t vm,
     case DomainAct::set_downtime: return migrator_.set_downtime(vm, call.downtime);
     case DomainAct::pause_postcopy: return migrator_.pause(vm);
     case DomainAct::shut_down:
-    case DomainAct::switch_off: break;
+    case DomainAct::switch_off: return stop(host, vm, call.act);
   }
-  return Error{Errc::refused, "simulated VMs cannot be stopped"};
+  INVARIANT(false);
 }
 
 Result<Unit> SimHypervisor::suspend(std::size_t host, std::size_t vm) {
@@ -406,10 +429,36 @@ Result<Unit> SimHypervisor::unpause(std::size_t host, std::size_t vm) {
   return Unit{};
 }
 
+// libvirt knows only its own host, so it also starts a VM that runs on another one.
 Result<Unit> SimHypervisor::start(std::size_t host, std::size_t vm) {
-  if (!world_.vms()[vm].on.empty()) return Error{Errc::refused, "the domain is there already"};
+  if (world_.domain(host, vm)) return Error{Errc::refused, "the domain is there already"};
   world_.begin(host, vm);
   return Unit{};
+}
+
+// A guest needs a moment to shut down, and may have migrated by then.
+Result<Unit> SimHypervisor::stop(std::size_t host, std::size_t vm, DomainAct act) {
+  using actors::ports::ShutoffReason;
+  const Domain* here = world_.domain(host, vm);
+  if (!here) return Error{Errc::refused, "domain is not running"};
+  if (act == DomainAct::switch_off) {
+    end_guest(host, vm, ShutoffReason::destroyed);
+    return Unit{};
+  }
+  if (!executes(here->state)) return Error{Errc::refused, "domain is not running"};
+  loop_.after(kGuestShutsDown, [this, vm] {
+    const std::vector<std::size_t> hosts = world_.vms()[vm].on;
+    for (const std::size_t one : hosts)
+      if (const Domain* domain = world_.domain(one, vm); domain && executes(domain->state))
+        return end_guest(one, vm, ShutoffReason::shut_down);
+  });
+  return Unit{};
+}
+
+void SimHypervisor::end_guest(std::size_t host, std::size_t vm, actors::ports::ShutoffReason how) {
+  world_.wish(vm, Wish::off);
+  world_.end(host, vm, how);
+  migrator_.guest_ended(vm, host);
 }
 
 Result<Unit> SimHypervisor::undefine(std::size_t host, std::size_t vm) {

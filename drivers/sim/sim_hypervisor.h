@@ -35,10 +35,16 @@ class SimHypervisor final : public actors::ports::Hypervisor, private WorldListe
   void upgrade_qemu(std::size_t host) { upgraded_.insert(host); }
   /// True if events of this host reach the controller now.
   bool is_heard(std::size_t host) const { return connected_.contains(host) && answers(host); }
+  /// True if the host's address answers a ping now.
+  bool is_pingable(std::size_t host) const;
+  /// True if the gateway answers now. It is on the hosts' switch, so a fault that cuts most hosts
+  /// off from the controller cuts it off, too.
+  bool gateway_answers() const;
 
   void open(const HostId& host, const std::string& uri) override;
   void close(const HostId& host) override;
   void ping(const HostId& host, const std::string& uri, actors::ports::Done<bool> done) override;
+  void ping(const actors::ports::Witness& witness, actors::ports::Done<bool> done) override;
   void look_up(const HostId& host, const VmId& vm,
                actors::ports::Done<actors::ports::DomainStatus> done) override;
   void read_progress(const HostId& source, const VmId& vm,
@@ -86,6 +92,9 @@ class SimHypervisor final : public actors::ports::Hypervisor, private WorldListe
   reactor::Result<reactor::Unit> suspend(std::size_t host, std::size_t vm);
   reactor::Result<reactor::Unit> unpause(std::size_t host, std::size_t vm);
   reactor::Result<reactor::Unit> start(std::size_t host, std::size_t vm);
+  reactor::Result<reactor::Unit> stop(std::size_t host, std::size_t vm,
+                                      actors::ports::DomainAct act);
+  void end_guest(std::size_t host, std::size_t vm, actors::ports::ShutoffReason how);
   reactor::Result<reactor::Unit> destroy(std::size_t host, std::size_t vm,
                                          actors::ports::DomainAct act);
   reactor::Result<reactor::Unit> undefine(std::size_t host, std::size_t vm);

@@ -52,6 +52,10 @@ bool SimOperator::act(const ManualAction& deed) {
     case ManualActionKind::migrate:
     case ManualActionKind::migrate_bare: return migrate(deed, at);
     case ManualActionKind::pause: return pause(at);
+    case ManualActionKind::io_error:
+      if (migrator_.migrating(vm) || !pause(at)) return false;
+      world_.note_io_error(*host, vm);
+      return true;
     case ManualActionKind::save: return save(at);
     case ManualActionKind::shut_down: return end_unless_moving(at, ShutoffReason::shut_down);
     case ManualActionKind::destroy_remains:
@@ -80,7 +84,8 @@ bool SimOperator::act_back(const ManualAction& deed) {
     case ManualActionKind::migrate:
     case ManualActionKind::migrate_bare:
     case ManualActionKind::redefine: return true;
-    case ManualActionKind::pause: return resume(vm);
+    case ManualActionKind::pause:
+    case ManualActionKind::io_error: return resume(vm);
     case ManualActionKind::undefine: {
       const std::size_t to = deed.to;
       if (!reaches(to)) return false;

@@ -25,6 +25,8 @@ class SimOperator {
   void end(std::size_t vm, std::size_t host, actors::ports::ShutoffReason how);
   /// Resumes a broken postcopy by hand, again and again, until the migration is over.
   void repair(std::size_t vm);
+  /// Types `virsh resume`. False: libvirt refuses that now.
+  bool resume(std::size_t vm);
   /// True if somebody other than the controller migrates the VM.
   bool moves(std::size_t vm) const { return moving_.contains(vm); }
   /// True if somebody other than the controller migrates a VM to the host.
@@ -46,7 +48,6 @@ class SimOperator {
   bool destroy_source(Spot target);
   bool redefine(Spot at);
   bool end_unless_moving(Spot at, actors::ports::ShutoffReason how);
-  bool resume(std::size_t vm);
   bool begin(std::size_t vm);
   bool clear_remains(std::size_t vm);
   bool reaches(std::size_t host);

@@ -173,7 +173,8 @@ actors::ports::DomainStatus World::look(std::size_t host, std::size_t vm) const 
           .name = model.name,
           .vcpus = static_cast<std::int32_t>(model.vcpus),
           .max_memory = model.memory,
-          .paused_on = paused_on};
+          .paused_on = paused_on,
+          .io_error = here && here->io_error ? std::optional{true} : std::nullopt};
 }
 
 const Host& World::counted(std::size_t host) {
@@ -293,6 +294,7 @@ void World::set_state(std::size_t host, std::size_t vm, DomainState state, bool 
   INVARIANT(here);
   here->state = state;
   here->job = job;
+  here->io_error &= state == DomainState::paused;
   if (executes(state)) here->paused_on.reset();
   stir(vm);
   share(hosts_[host]);
@@ -346,6 +348,10 @@ void World::wish(std::size_t vm, Wish wish) {
 
 void World::set_busy(std::size_t host, std::size_t vm, bool busy) {
   if (Domain* here = find_domain(host, vm)) here->busy = busy;
+}
+
+void World::set_backed_up(std::size_t host, std::size_t vm, bool backed_up) {
+  if (Domain* here = find_domain(host, vm)) here->backed_up = backed_up;
 }
 
 void World::leaves(std::size_t host, const Domain& domain) {

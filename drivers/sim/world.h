@@ -34,6 +34,8 @@ struct Domain {
   actors::ports::DomainState state = actors::ports::DomainState::running;
   bool job = false;           ///< this domain is the source or target of a migration
   bool busy = false;          ///< a save, snapshot, backup or block job is active
+  bool io_error = false;      ///< it is paused, because its disk has failed
+  bool backed_up = false;     ///< a program reads its image, which only the agent can see
   std::int64_t slow_pct = 0;  ///< share of the wanted CPU that it loses by its migration
   Ucores rate = 0;            ///< CPU that it gets now
   Ucores wants = 0;           ///< Vm::wants, or 0 while the domain does not run
@@ -179,6 +181,9 @@ class World {
   void rename(std::size_t vm, std::string name) { vms_[vm].model.name = std::move(name); }
   actors::ports::VmSnapshots& snapshots(std::size_t vm) { return vms_[vm].snapshots; }
   void set_busy(std::size_t host, std::size_t vm, bool busy);
+  /// Call this after the VM is paused.
+  void note_io_error(std::size_t host, std::size_t vm) { find_domain(host, vm)->io_error = true; }
+  void set_backed_up(std::size_t host, std::size_t vm, bool backed_up);
   void wish(std::size_t vm, Wish wish);
   void lose(std::size_t vm) { vms_[vm].lost = true; }
   void announce(std::size_t host, std::size_t vm, actors::ports::DomainEvent domain_event);

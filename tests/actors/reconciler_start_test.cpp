@@ -411,4 +411,22 @@ TEST_CASE("manual: a host was woken by hand, and only its agent answers: its VMs
   CHECK(may_run_on(world.pool(), vm_id("a")) == HostId{"s1"});
 }
 
+// libvirt shows a VM as "paused (starting up)" until its QEMU is ready.
+TEST_CASE("start: a VM that is starting wakes no host that has just fallen asleep") {
+  World world = quiet_world(3);
+  world.define("new", "wh1");
+  const std::size_t host = world.host_at("wh1"), vm = world.vm_at("new");
+  world.sim().wish(vm, drivers::sim::Wish::paused);
+  world.sim().appear(host, vm, ports::DomainState::paused_migrating);
+  world.sim().set_state(host, vm, ports::DomainState::paused_migrating, false);
+  world.sim().set_busy(host, vm, true);
+  world.sim().announce(host, vm, ports::DomainEvent::changed);
+  REQUIRE(world.run_until([&] { return world.copy("new", "wh1").alone_since.has_value(); }, 5s));
+  REQUIRE(world.now() - world.seen("s3").actor.since() < 30s);
+
+  world.run(10s);
+  for (const char* sleeper : {"s1", "s2", "s3"})
+    CHECK(world.wakes(sleeper) == 0);
+}
+
 }  // namespace people

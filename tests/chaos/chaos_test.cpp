@@ -25,11 +25,11 @@ struct ChaosOutcome {
   std::uint64_t journal_hash = 0;
   std::int64_t faults = 0, migrations = 0, suspends = 0, lost = 0;
   std::map<actors::ReasonCode, std::int64_t> said;
+  std::map<Task, std::int64_t> tasks;
 };
 
-/// `with_operations`: false for the seeds that showed their fault without them.
-ChaosOutcome run_chaos(ChaosSeed seed, bool with_operations = false) {
-  const Scenario scenario = chaos_scenario({seed.seed, seed.rate, with_operations});
+ChaosOutcome run_chaos(ChaosSeed seed) {
+  const Scenario scenario = chaos_scenario(seed);
   ChaosOutcome out;
   Simulation run{scenario,
                  {.changed = [&](const actors::Change& line) { ++out.said[line.reason.code]; }}};
@@ -43,6 +43,7 @@ ChaosOutcome run_chaos(ChaosSeed seed, bool with_operations = false) {
   });
   out.unsettled = come_to_rest(run, scenario);
   out.broken = run.checker().broken();
+  if (run.workday() != nullptr) out.tasks = run.workday()->accepted();
   out.journal_hash = hash.value();
   out.faults = std::ssize(scenario.faults);
   out.migrations = run.checker().migrations();
@@ -66,14 +67,17 @@ std::string joined(const std::vector<std::string>& lines) {
 TEST_CASE("chaos: 300 seeds: nothing broken, all settled") {
   std::int64_t migrations = 0, suspends = 0, lost = 0;
   std::map<actors::ReasonCode, std::int64_t> said;
+  std::map<Task, std::int64_t> tasks;
   for (std::int64_t number = 1; number <= kSeeds; ++number) {
     const ChaosSeed seed{number, kRate};
     INFO("to repeat it: " << chaos_command(seed));
-    const ChaosOutcome outcome = run_chaos(seed, true);
+    const ChaosOutcome outcome = run_chaos(seed);
     CHECK(joined(outcome.broken) == "");
     CHECK(joined(outcome.unsettled) == "");
     for (const auto& [code, times] : outcome.said)
       said[code] += times;
+    for (const auto& [task, times] : outcome.tasks)
+      tasks[task] += times;
     migrations += outcome.migrations;
     suspends += outcome.suspends;
     lost += outcome.lost;
@@ -86,20 +90,11 @@ TEST_CASE("chaos: 300 seeds: nothing broken, all settled") {
   CHECK(said[ReasonCode::reboot_passed] > kSeeds / 10);
   CHECK(said[ReasonCode::failover_begun] > 1);
   CHECK(said[ReasonCode::host_fenced] > 1);
-}
-
-TEST_CASE("chaos: a host wakes unseen behind a cut: no other host there loses its power") {
-  for (const std::int64_t seed : {98208467, 98618681, 98679336})
-    CHECK(joined(run_chaos({seed, kRate}, true).broken) == "");
-}
-
-TEST_CASE("chaos: a repair boots a VM only when the pool has seen its incomplete copy end") {
-  std::map<actors::ReasonCode, int> said;
-  const Scenario scenario = chaos_scenario({98'427'699, kRate});
-  Simulation run{scenario, {.changed = [&](const auto& line) { ++said[line.reason.code]; }}};
-  run.run_until(Instant{std::chrono::seconds{50}});
-  CHECK(said[actors::ReasonCode::start_asked] == 1);
-  CHECK(said[actors::ReasonCode::not_started] == 0);
+  CHECK(said[ReasonCode::not_fenced] > 1);
+  for (int task = 0; task < kTasks; ++task) {
+    CAPTURE(task);
+    CHECK(tasks[static_cast<Task>(task)] > kSeeds / 20);
+  }
 }
 
 TEST_CASE("chaos: the same seed: the same journal, to the byte; another one: another") {
@@ -107,8 +102,8 @@ TEST_CASE("chaos: the same seed: the same journal, to the byte; another one: ano
   for (std::int64_t number = 1; number <= 10; ++number) {
     const ChaosSeed seed{number, kRate};
     INFO(chaos_command(seed));
-    const std::uint64_t hash = run_chaos(seed, true).journal_hash;
-    CHECK(hash == run_chaos(seed, true).journal_hash);
+    const std::uint64_t hash = run_chaos(seed).journal_hash;
+    CHECK(hash == run_chaos(seed).journal_hash);
     hashes.insert(hash);
   }
   CHECK(hashes.size() == 10);
@@ -189,7 +184,7 @@ TEST_CASE("chaos: on the paper's simple scenario: nothing broken, all settled") 
 TEST_CASE("chaos: every kind of fault is drawn, and all that people do") {
   std::set<FaultKind> drawn;
   std::set<ManualActionKind> done;
-  for (std::int64_t number = 1; number <= 40; ++number) {
+  for (std::int64_t number = 1; number <= 100; ++number) {
     const Scenario scenario = chaos_scenario({number, kRate});
     for (const Fault& fault : scenario.faults)
       drawn.insert(fault.kind);

@@ -153,7 +153,7 @@ class WithController(unittest.TestCase):
             process = subprocess.Popen([NEMURI, "run", "--config", self.config, *options],
                                        stdout=log, stderr=log)
         self.addCleanup(self.end, process)
-        self.until(lambda: nemuri("status", "--socket", self.socket).returncode == 0)
+        self.until(lambda: nemuri("status", "--json", "--socket", self.socket).returncode == 0)
         if leads:
             self.until(lambda: self.status()["state"] == "leading")
         return process

@@ -215,6 +215,25 @@ TEST_CASE_FIXTURE(Socket, "gateway: downloads that the client never finishes hol
   CHECK(broker.outcomes.size() == 100);
 }
 
+TEST_CASE_FIXTURE(Socket, "gateway: the VM of a failed host is active, but not running") {
+  using actors::ports::Reachability;
+  broker.uri.clear();
+  const auto listed_as = [&](std::uint32_t flags) {
+    return Decoder{call(Encoder{}.number(1).number(flags).call(proc::list_all)).value().body}
+        .number();
+  };
+  for (const auto& [reachability, state] :
+       {std::pair{Reachability::unreachable, VIR_DOMAIN_NOSTATE},
+        {Reachability::stopped, VIR_DOMAIN_CRASHED}}) {
+    broker.all[0].reachability = reachability;
+    CHECK(Decoder{call(about(0).number(0).call(proc::get_state)).value().body}.number() == state);
+    CHECK(listed_as(VIR_CONNECT_LIST_DOMAINS_ACTIVE) == 1);
+    CHECK(listed_as(VIR_CONNECT_LIST_DOMAINS_RUNNING) == 0);
+    CHECK(call(about(0).number(0).call(proc::get_messages)).value().body.find("its host h1") !=
+          std::string::npos);
+  }
+}
+
 TEST_CASE("gateway: two VMs never have one id") {
   FakeBroker broker;
   Directory directory{broker};

@@ -35,19 +35,25 @@ TEST_CASE("reach: a URI: host and port where libvirt connects by TCP") {
   CHECK_FALSE(endpoint_of("nonsense"));
 }
 
-TEST_CASE("reach: a port that refuses, a name nobody has: answered, libvirt shall see for itself") {
+TEST_CASE(
+    "reach: a refusal is an answer; a name that nobody has is neither an answer nor silence") {
+  using drivers::libvirt::Echo;
+  using drivers::libvirt::Endpoint;
   World world;
   Reach reach{world.loop};
-  for (const auto& endpoint : {drivers::libvirt::Endpoint{"127.0.0.1", "1"},
-                               drivers::libvirt::Endpoint{"no-such-host.invalid", "1"},
-                               drivers::libvirt::Endpoint{"127.0.0.1", "no port"}}) {
-    std::optional<bool> silent;
-    reach.ask("h1", endpoint, 15s,
-              [&](auto echo) { silent = echo != drivers::libvirt::Echo::answer; });
-    CHECK_FALSE(silent.has_value());
-    REQUIRE(world.until([&] { return silent.has_value(); }));
-    CHECK_FALSE(*silent);
+  for (const auto& [endpoint, expected] :
+       {std::pair{Endpoint{"127.0.0.1", "1"}, Echo::answer},
+        {Endpoint{"no-such-host.invalid", "1"}, Echo::unasked}}) {
+    std::optional<Echo> echo;
+    reach.ask("h1", endpoint, 15s, [&](Echo heard) { echo = heard; });
+    CHECK_FALSE(echo.has_value());
+    REQUIRE(world.until([&] { return echo.has_value(); }));
+    CHECK(echo == expected);
   }
+  std::optional<Echo> echo;
+  reach.ask("h1", {"127.0.0.1", "no port"}, 15s, [&](Echo heard) { echo = heard; });
+  REQUIRE(world.until([&] { return echo.has_value(); }));
+  CHECK((echo == Echo::answer || echo == Echo::unasked));
 }
 
 TEST_CASE("reach: it ends with questions open: nothing is answered") {

@@ -51,6 +51,15 @@ TEST_CASE("ipmi: power off") {
   CHECK(fixture.read(bmc.settings()).value() == Power::off);
 }
 
+TEST_CASE("ipmi: the system's UUID") {
+  const SimBmc bmc;
+  Fixture fixture;
+  IpmiDriver driver{fixture.running.loop, bmc.settings()};
+  const auto uuid =
+      answer_of<std::string>(fixture.running, [&](auto done) { driver.read_uuid(done); });
+  CHECK(uuid.value() == "a123456789abcdefa123456789000001");
+}
+
 TEST_CASE("ipmi: a host that is up: harmless") {
   const SimBmc bmc;
   Fixture fixture;

@@ -57,6 +57,15 @@ TEST_CASE("redfish: power off") {
   CHECK(left_no_session(bmc));
 }
 
+TEST_CASE("redfish: the system's UUID") {
+  const Double bmc{"redfish_double.py", {"--state", "On"}};
+  Fixture fixture{bmc, kLimit};
+  const auto uuid =
+      answer_of<std::string>(fixture.running, [&](auto done) { fixture.driver().read_uuid(done); });
+  CHECK(uuid.value() == "7d3a9c50-11e2-4b8f-9a06-5c1f2e8d4b77");
+  CHECK(left_no_session(bmc));
+}
+
 TEST_CASE("redfish: read: on, off, asleep; none that we know") {
   for (const auto& [state, power] :
        {std::pair{"On", Power::on}, std::pair{"PoweringOn", Power::on},

@@ -243,3 +243,24 @@ TEST_CASE("waker: from settings: the commands of the file") {
   std::ifstream file{log};
   CHECK(std::string{std::istreambuf_iterator<char>{file}, {}} == "woken\n");
 }
+
+// Only the device that is read has proved that it belongs to the host.
+TEST_CASE("waker: if a command reads the power state, no BMC gets a request to cut the power") {
+  RunningLoop running;
+  const auto identity_with = [&](const std::string& word) {
+    drivers::WakeSettings settings;
+    drivers::IpmiSettings bmc;
+    bmc.address = "127.0.0.1";
+    settings.hosts[kHost] = {.wake = {bmc}, .power_command = {"echo", word}};
+    Waker waker{running.loop, make_drivers(running.loop, settings), settings.operations};
+    const auto cut = answer_of<Unit>(running, [&](auto done) { waker.power_off(kHost, done); });
+    CHECK(cut.error().code == Errc::refused);
+    return answer_of<actors::ports::BmcIdentity>(running,
+                                                 [&](auto done) { waker.identify(kHost, done); })
+        .value();
+  };
+  const auto one = identity_with("hunter2"), other = identity_with("on");
+  CHECK_FALSE(one.cuts_power);
+  CHECK(one.address != other.address);
+  CHECK(one.address.find("hunter2") == std::string::npos);
+}

@@ -8,10 +8,12 @@ using namespace server_pool;
 using actors::OnFailure;
 
 TEST_CASE(
-    "failover: a dead host's VMs start on an awake host at once, and on another after its boot") {
+    "failover: a dead host's VMs start on an awake host first, and on another after its boot") {
   ServerPool pool{OnFailure::restart};
   pool.fail(FaultKind::host_dead, "h1");
-  pool.wait(30s);
+  pool.wait(60s);
+  CHECK(pool.places() == "c3");  // "off" is not steady yet
+  pool.wait(25s);
   CHECK(pool.places() == "a2c3");
   pool.wait_for(ReasonCode::repair_done);
   CHECK(pool.places() == "a2b4c3");
@@ -23,7 +25,7 @@ TEST_CASE(
   ServerPool pool{OnFailure::restart};
   pool.fail(FaultKind::host_dead, "h1");
   pool.fault(FaultKind::controller_killed, "", 10s);
-  pool.wait(90s);
+  pool.wait(2min);
   CHECK(pool.places() == "a2c3");
 }
 
@@ -166,7 +168,7 @@ TEST_CASE("failover: one late \"off\" does not cost `recover` its proof for good
   pool.run.controller().command(actors::input::PowerDone{{"h1"}, actors::ports::Power::off, {}});
   pool.wait(2min);
   pool.fail(FaultKind::host_dead, "h1");
-  pool.wait(1min);
+  pool.wait(80s);
   pool.run.recover({{}, "h1"}, {});
   pool.wait(1min);
   CHECK(pool.said[ReasonCode::declared_dead] == 1);

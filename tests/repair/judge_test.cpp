@@ -144,6 +144,14 @@ TEST_CASE("recover: a VM that runs twice, or beside incomplete copies") {
       {"old memory is chosen", {kRuns, on("h2", paused)}, "no: old memory", keep("h2")},
       {"both are paused", {on("h1", paused), on("h2", paused)}, "no: --give-up"},
       {"stray part", {kSource, third}, "destroy h1, undefine h1"},
+      {"the source has not yet ended its migration",
+       {on("h1", paused_migrating), third},
+       "no: Try again in a moment",
+       keep("h3")},
+      {"the source has lost its migration",
+       {with(&Copy::migrates, on("h1", paused_migrating)), third},
+       "discard h1, undefine h1",
+       keep("h3")},
       {"a part that may work", {on("h2", running_postcopy), third}, "no: --keep h3"},
       {"a third host runs it", {kSource, kTarget, third}, "no: --keep h3. If not, add --keep h1"},
       {"the third is right",
@@ -243,6 +251,19 @@ TEST_CASE("recover: the VMs of a dead host") {
   });
 }
 
+TEST_CASE("recover: a copy that could not be described may be transient, so no definition goes") {
+  Copy undescribed = on("h2", running);
+  undescribed.definition.reset();
+  check({
+      {"the target of a migration",
+       {kSource, kTarget},
+       "no: Leave out --keep",
+       {.keep = HostId{"h2"}, .give_up = true}},
+      {"beside an old definition", {kOff, undescribed}, "no: cannot read now"},
+      {"beside a second copy", {kRuns, undescribed}, "discard h1", keep("h2")},
+  });
+}
+
 TEST_CASE("recover: a host is dead only by its BMC, or by the operator's word") {
   using actors::ports::Power;
   using enum Liveness;
@@ -254,6 +275,18 @@ TEST_CASE("recover: a host is dead only by its BMC, or by the operator's word") 
       {{.name = "answers", .connected = true}, answers, unclear},
       {{.name = "no BMC"}, unclear, Liveness::dead},
       {{.name = "off", .powers_off = true, .power = Power::off}, Liveness::dead, Liveness::dead},
+      {{.name = "off, says a strange BMC",
+        .powers_off = true,
+        .power = Power::off,
+        .bmc_is_unproven = true},
+       unclear,
+       Liveness::dead},
+      {{.name = "off for a moment",
+        .powers_off = true,
+        .power = Power::off,
+        .steady_in = Duration{1}},
+       unclear,
+       Liveness::dead},
       {{.name = "off, or in S3", .power = Power::off}, unclear, Liveness::dead},
       {{.name = "on", .known_dead = true, .power = Power::on}, unclear, unclear},
       {{.name = "suspended with VMs", .power = Power::asleep}, unclear, unclear},

@@ -40,6 +40,50 @@ TEST_CASE_FIXTURE(RebootPool, "reboot: empty hosts come first, and each VM moves
   tests::replay_everything(run.models().store());
 }
 
+TEST_CASE("reboot: an empty host that somebody needs awake is not rebooted") {
+  const actors::api::Inhibit backup{{}, "h2", "backup", actors::Inhibit::sleep};
+  actors::api::Inhibit over = backup;
+  over.end = true;
+  RebootPool pool;
+  SUBCASE("the inhibitor is there first") {
+    REQUIRE(pool.run.command(backup).ok());
+    CHECK(pool.send(RebootAction::begin, {{"h2"}}).find("h2 is inhibited by backup") !=
+          std::string::npos);
+    return;
+  }
+  SUBCASE("it comes before the operator's command") {
+    REQUIRE(pool.send(RebootAction::begin, {{"h2"}}) == "");
+    REQUIRE(pool.run.command(backup).ok());
+  }
+  SUBCASE("it comes during the operator's command") {
+    REQUIRE(pool.send(RebootAction::begin, {{"h2"}}, true) == "");
+    pool.wait_for_step(RebootStep::command);
+    REQUIRE(pool.run.command(backup).ok());
+    REQUIRE(pool.send(RebootAction::succeeded, {{"h2"}}, true) == "");
+  }
+  pool.wait(5min);
+  REQUIRE(pool.in_maintenance("h2"));
+  CHECK(pool.said[ReasonCode::host_reboots] == 0);
+  REQUIRE(pool.run.command(over).ok());
+  pool.wait_for(ReasonCode::reboot_passed);
+}
+
+TEST_CASE_FIXTURE(RebootPool, "reboot: a dry run that begins in the middle reboots no host") {
+  REQUIRE(send(RebootAction::begin, {{"h2"}}, true) == "");
+  wait_for_step(RebootStep::command);
+  actors::Settings settings = pool().settings;
+  settings.dry_run = true;
+  run.restart(settings);
+  wait(5s);
+  REQUIRE(send(RebootAction::succeeded, {{"h2"}}, true) == "");
+  wait(5min);
+  REQUIRE(plan().step == RebootStep::reboot);
+  CHECK(said[ReasonCode::host_reboots] == 0);
+  settings.dry_run = false;
+  run.restart(settings);
+  wait_for(ReasonCode::reboot_passed);
+}
+
 TEST_CASE("reboot: the controller or Redis fails at any step: the host reboots once") {
   for (const FaultKind kind :
        {FaultKind::controller_killed, FaultKind::lease_lost, FaultKind::redis_emptied})

@@ -38,8 +38,9 @@ vms:
   }
 
   explicit ServerPool(actors::OnFailure on_failure = {}, std::vector<Fault> faults = {})
-      : run{scenario(on_failure, std::move(faults)),
-            {.changed = [this](const auto& line) { note(line); }, .definitions = true}} {
+      : ServerPool{scenario(on_failure, std::move(faults))} {}
+  explicit ServerPool(const Scenario& given)
+      : run{given, {.changed = [this](const auto& line) { note(line); }, .definitions = true}} {
     run.models().store().keep_stats(2h);
     wait(30s);
   }
@@ -62,11 +63,17 @@ vms:
     wait(time);
     run.models().mend(kind, {host});
   }
+  static constexpr std::array kCutOff{FaultKind::link_lost, FaultKind::agent_silent,
+                                      FaultKind::address_silent};
   void cut_off(const char* host) {
-    for (const FaultKind kind :
-         {FaultKind::link_lost, FaultKind::agent_silent, FaultKind::address_silent})
+    for (const FaultKind kind : kCutOff)
       fail(kind, host);
   }
+  void reconnect(const char* host) {
+    for (const FaultKind kind : kCutOff)
+      run.models().mend(kind, {host});
+  }
+  actors::api::Status status() const { return actors::status_of(now, run.reconciler()); }
   const actors::Pool& pool() const { return run.reconciler().pool(); }
   /// Each VM with the number of its host.
   std::string places() {

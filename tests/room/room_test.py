@@ -31,7 +31,7 @@ AGE_OF_CONTROLLER = '$((1 + $(date +%s) - $(date +%s -d "$(systemctl show -P Exe
 
 # The machines are emulated, and about twenty times slower than real ones. The test does not wait ten minutes for a person.
 SETTINGS = """
-host: {unreachable_after: 20s, on_failure: restart}
+host: {unreachable_after: 20s, on_failure: fence}
 libvirt: {call_timeout: 1m}
 power: {manual_grace: 30s}
 alert: {command: [sh, -c, 'cat >>/var/lib/nemuri/alerts']}
@@ -44,6 +44,15 @@ def room(*words, **options):
 
 def on(host, commands, **options):
     return room("in", host, f"set -e; {commands}", **options)
+
+
+def status():
+    """Empty while the controller does not run."""
+    return on("srv1", "nemuri status --wide", check=False)
+
+
+def boot_ids():
+    return [on(host, "cat /proc/sys/kernel/random/boot_id") for host in HOSTS]
 
 
 def stranger_reaches(host, port):
@@ -220,7 +229,7 @@ class Room(unittest.TestCase):
         on("srv1", set_cores.format(4) + "; nemuri inhibit --end srv2")
 
     def test_7_the_vm_of_a_dead_host_waits_for_its_nfs_lock_and_starts(self):
-        soon(lambda: "does not cover" not in on("srv1", "nemuri status"), "nemuri trusts the BMCs")
+        soon(lambda: "does not cover" not in status(), "nemuri trusts the BMCs")
         room("cut", "srv2")
         begun = self.said(name="srv2", text="nemuri starts 1 VM elsewhere")
         self.said(begun, name="vm1", text="for the lock of a disk")
@@ -239,12 +248,12 @@ class Room(unittest.TestCase):
         for host in HOSTS:
             room("on", host)
         room("wait", "srv1")
-        soon(lambda: re.search("^pool default: ", on("srv1", "nemuri status", check=False)), "the controller runs")
+        soon(lambda: re.search("^pool default: ", status()), "the controller runs")
         self.said(actor="vm", name="vm1", to="running")
         self.runs_well_on("srv1")
         self.said(name="srv2", to="awake")
         self.assertFalse({"down", "damaged"} & {alert for alert, _, _ in self.alerts()})
-        self.assertIn("pool default: paused", on("srv1", "nemuri status"))
+        self.assertIn("pool default: paused", status())
         self.assertEqual(on("srv2", "systemctl is-active nemuri-firewall"), "active\n")
 
     def test_9_postcopy_works_where_only_qemu_has_userfaultfd(self):
@@ -253,6 +262,28 @@ class Room(unittest.TestCase):
         on("srv2", "virsh migrate --live --p2p --postcopy --timeout 1 --timeout-postcopy --migrateuri tcp://10.77.0.1 "
                    "vm2 qemu+tls://10.77.0.1/system")
         self.assertEqual(on("srv1", "virsh domstate vm2").strip(), "running")
+
+    def test_9_the_switch_fails_for_three_minutes_and_no_host_loses_its_power(self):
+        on("srv1", "virsh destroy vm2; nemuri inhibit srv2 --what sleep; nemuri pool resume")
+        room("guest", "srv2", "vm3")
+        self.said(actor="vm", name="vm3", to="running")
+        soon(lambda: "does not cover" not in status(), "nemuri would fence each host")
+        boots = boot_ids()
+        room("switch", "off")
+        time.sleep(180)
+        room("switch", "on")
+        kept = self.said(name="srv2", text="too few other hosts or witnesses answer")
+        self.said(kept, actor="host", name="srv2", to="awake")
+        self.assertEqual(boot_ids(), boots)
+        self.assertEqual(on("srv2", "virsh domstate vm3").strip(), "running")
+        self.assertNotIn("vm3", on("srv1", "virsh list --all"))
+
+    def test_9_then_a_host_that_hangs_is_fenced(self):
+        room("hang", "srv2")
+        fenced = self.said(name="srv2", text="nemuri cuts its power")
+        self.said(fenced, text="`nemuri recover` is done")
+        self.assertEqual([room("power", host) for host in HOSTS], ["on\n", "off\n"])
+        self.assertEqual(on("srv1", "virsh domstate vm3").strip(), "running")
 
 
 if __name__ == "__main__":

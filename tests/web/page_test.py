@@ -121,7 +121,7 @@ class Web(RunningPool):
         try:
             time.sleep(1)
             socket_path = os.path.join(self.folder.name, "state", "nemuri.sock")
-            subprocess.run([NEMURI, "status", "--socket", socket_path], stdout=subprocess.DEVNULL,
+            subprocess.run([NEMURI, "status", "--json", "--socket", socket_path], stdout=subprocess.DEVNULL,
                            timeout=LIMIT, check=True)  # the flood goes on until then
         finally:
             over.set()

@@ -66,6 +66,19 @@ class Prometheus(RunningPool):
         self.promtool("metrics", input=self.metrics())
         self.promtool("rules", RULES)
 
+    def test_each_kind_of_alert_fires_exactly_one_rule(self):
+        kinds = re.findall(r"(?m)^\| `(\w+)` \|.*\|.*\|$", text_of(os.path.join(DOCS, "..", "alerts.md")))
+        self.assertGreater(len(kinds), 20)
+        fires = {"expr": 'count(ALERTS{alertstate="firing"})', "eval_time": "10m", "exp_samples": [{"labels": "{}", "value": 1}]}
+        tests = [{"name": kind, "interval": "1m", "promql_expr_test": [fires],
+                  "input_series": [{"series": f'nemuri_alert{{alert="{kind}",id="a",name="a"}}', "values": "1+0x15"}]}
+                 for kind in kinds]
+        path = os.path.join(self.folder.name, "rules_test.yml")
+        with open(path, "w", encoding="utf-8") as out:
+            json.dump({"rule_files": [os.path.abspath(RULES)], "tests": tests}, out)
+        done = subprocess.run(["promtool", "test", "rules", path], capture_output=True, text=True, check=False)
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+
     def test_each_metric_that_is_asked_for_exists(self):
         known = re.findall(r"# TYPE (\w+)", self.metrics())
         asked = re.findall(r"nemuri_\w+", text_of(RULES) + text_of(DASHBOARD))

@@ -10,6 +10,7 @@
 #include "tools/agent/host_facts.h"
 #include "tools/agent/incoming.h"
 #include "tools/agent/membership.h"
+#include "tools/agent/witnesses.h"
 
 namespace tools::agent {
 
@@ -29,7 +30,8 @@ constexpr Duration kInventoryLimit{600'000}, kInventoryIsLate{5'000}, kInventory
 constexpr Duration kForeignSleep{1'000};  ///< a larger jump of BOOTTIME means a sleep
 constexpr Duration kStartLimit{120'000};
 constexpr int kStartEvery = 30, kStartTries = 10;  ///< every 30 sampling intervals
-constexpr int kUsesEvery = 5;  ///< samples; somebody may wait for the end of a use
+constexpr int kUsesEvery = 5;     ///< samples; somebody may wait for the end of a use
+constexpr int kMountsEvery = 15;  ///< samples; a mount must answer within this time
 constexpr Duration kLookAtEnd{20};
 constexpr Duration kLookUntilAsleep{100};
 
@@ -141,6 +143,8 @@ actors::ports::HostFacts Agent::facts() const {
   auto facts = read_host_facts(settings_);
   facts.machine = machine_;
   facts.services = services_;
+  facts.witnesses = find_witnesses(settings_);
+  if (!lost_mounts_.empty()) facts.lost_mounts = lost_mounts_;
   facts.can_suspend = can_suspend(settings_);
   facts.migration_tls = has_migration_certificates();
   facts.access_list = installed_access_list();
@@ -169,7 +173,13 @@ void Agent::have_sample(HostSample sample) {
   huge_pages_.take(domains_.domains());
   look_at_inventory_if_due();
   if (!info_.uses.empty() && sample.seq % (kUsesEvery * watch_.stretch()) == 0) look_at_inventory();
+  if (sample.seq % kMountsEvery == 1) look_at_mounts();
   notice_foreign_sleep();
+}
+
+void Agent::look_at_mounts() {
+  const MountWatch::Lost before = std::exchange(lost_mounts_, mounts_.look());
+  if (lost_mounts_ != before) renew_info();
 }
 
 // ---- the host's hash

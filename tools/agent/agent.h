@@ -20,6 +20,7 @@
 #include "tools/agent/huge_pages.h"
 #include "tools/agent/inventory.h"
 #include "tools/agent/local_libvirt.h"
+#include "tools/agent/mount_watch.h"
 #include "tools/agent/outbox.h"
 #include "tools/agent/sampler.h"
 #include "tools/agent/sleeper.h"
@@ -49,6 +50,7 @@ class Agent {
   bool set_uses(VmUses uses);
   void look_at_inventory_if_due();
   void have_sample(actors::ports::HostSample sample);
+  void look_at_mounts();
   void notice_foreign_sleep();
 
   void heard(const ReceivedCommand& heard);
@@ -78,6 +80,8 @@ class Agent {
   actors::ports::HostInfo info_;
   std::string machine_;
   std::vector<std::string> services_;
+  MountWatch mounts_{settings_};
+  MountWatch::Lost lost_mounts_;
   bool commands_read_ = false, ending_ = false;
   bool awaits_libvirt_ = false;  ///< only prevents repeated lines in the log
   /// From the last suspend command: refuse to sleep if somebody typed within this time.

@@ -87,20 +87,29 @@ std::string resolve(const AgentSettings& settings, const std::string& path) {
   return done;
 }
 
+std::vector<Mount> all_mounts(const AgentSettings& settings) {
+  const std::string table = read_file(settings.proc + "/1/mountinfo").value_or("");
+  std::vector<Mount> out;
+  for (std::string_view rest = table; !rest.empty();)
+    out.push_back(parse_mount(next_line(rest)));
+  return out;
+}
+
 // A later mount hides an earlier one at the same point, such as that of autofs.
 Mount mount_of(const AgentSettings& settings, const std::string& resolved) {
-  const std::string table = read_file(settings.proc + "/1/mountinfo").value_or("");
   Mount best;
-  for (std::string_view rest = table; !rest.empty();) {
-    Mount mount = parse_mount(next_line(rest));
+  for (Mount& mount : all_mounts(settings))
     if (mount.point.size() >= best.point.size() && is_below(resolved, mount.point))
       best = std::move(mount);
-  }
   return best;
 }
 
+bool is_shared_type(const Mount& mount) {
+  return std::ranges::count(kSharedTypes, mount.type) > 0;
+}
+
 bool is_shared(const AgentSettings& settings, const Mount& mount, const std::string& resolved) {
-  if (std::ranges::count(kSharedTypes, mount.type) > 0) return true;
+  if (is_shared_type(mount)) return true;
   return std::ranges::any_of(declared_shared(read_file(settings.qemu_conf).value_or("")),
                              [&](const std::string& folder) { return is_below(resolved, folder); });
 }

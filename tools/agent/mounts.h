@@ -29,8 +29,14 @@ inline std::string reach(const AgentSettings& settings, const std::string& resol
   return settings.proc + "/1/root" + resolved;
 }
 
+/// All mounts, in the order in which they were made. Empty: the mount table is unreadable.
+std::vector<Mount> all_mounts(const AgentSettings& settings);
+
 /// The mount that has this resolved path. All fields are empty if the mount table is unreadable.
 Mount mount_of(const AgentSettings& settings, const std::string& resolved);
+
+/// True if libvirt knows this kind of file system to be shared.
+bool is_shared_type(const Mount& mount);
 
 /// True if libvirt migrates VMs with a disk at this resolved path: it knows the file system to be
 /// shared, or `shared_filesystems` in qemu.conf says so.

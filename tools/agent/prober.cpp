@@ -59,6 +59,10 @@ bool has_ended(const std::pair<const std::string, std::shared_future<Probed>>& j
 
 }  // namespace
 
+std::shared_future<Probed> probe_on_own_thread(std::function<Probed()> job) {
+  return on_own_thread(std::move(job));
+}
+
 // Each resource gets half of the time that is left, so one hung mount does not fail the others.
 std::vector<Probed> Prober::probe(virConnectPtr libvirt, const std::vector<Resource>& resources,
                                   Content content) {

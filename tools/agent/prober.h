@@ -17,6 +17,9 @@ namespace tools::agent {
 /// What a probe reads from a file.
 enum class Content { unread, checksum, backing_files };
 
+/// Runs a job that may hang for ever. The job must own all its data.
+std::shared_future<Probed> probe_on_own_thread(std::function<Probed()> job);
+
 class Prober {
  public:
   explicit Prober(AgentSettings settings) : settings_(std::move(settings)) {}

@@ -143,6 +143,18 @@ void add_advice_on_failover(const Loaded& config, std::vector<std::string>& out)
         "\n  fix: check their machines, and the units nemuri-sentinel and nemuri-redis there");
 }
 
+// Prometheus reads the metrics each minute by default, so ten minutes without a reading mean none.
+void add_advice_on_alerts(const Loaded& config, std::vector<std::string>& out) {
+  constexpr std::chrono::minutes kScrapedWithin{10};
+  if (!config.drivers.alert.argv.empty()) return;
+  const auto plane = ask(config.drivers.tail_socket(), api::GetControllers{});
+  const auto read_ago = plane.ok() ? plane.value().metrics_read_ago : std::nullopt;
+  if (read_ago && *read_ago < kScrapedWithin) return;
+  out.emplace_back(
+      "No alert would reach anybody: conf.yaml has no alert.command, and no Prometheus reads the "
+      "metrics\n  fix: set up one of them, as docs/alerts.md or docs/monitoring.md says");
+}
+
 void add_advice_on_versions(PoolSeen& pool) {
   using actors::ports::HostCapabilities;
   for (const auto& [program, field] : {std::pair{"QEMU", &HostCapabilities::qemu_version},
@@ -205,6 +217,7 @@ PoolSeen look(const Loaded& config, const doctor::Subjects& subjects, reactor::D
   add_advice_on_versions(out);
   add_advice_on_agents(out);
   add_advice_on_failover(config, out.advice);
+  add_advice_on_alerts(config, out.advice);
   add_advice_on_memory(config, out.advice);
   if (config.settings.manager) add_advice_on_cloud(config, out);
   for (std::size_t i = 0; i < out.hosts.size(); ++i)

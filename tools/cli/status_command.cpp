@@ -1,6 +1,7 @@
 // nemuri status and nemuri explain: what a running controller knows now.
 #include <fmt/format.h>
 
+#include "actors/ports/broker.h"
 #include "actors/views/status.h"
 #include "tools/base/text_table.h"
 #include "tools/cli/commands.h"
@@ -13,6 +14,7 @@ using actors::age_text;
 
 namespace {
 
+constexpr int kAlertIsOpen = 3;  // the exit code; `systemctl status` has it for a failed unit
 constexpr std::size_t kMaxVmRows = 20;  // of each table in the short status
 
 std::string word_of(auto value) {
@@ -88,6 +90,18 @@ std::string sleep_column(const api::HostPower& power) {
          (power.wake_tested ? alarm : ", needs a new test");
 }
 
+std::string vm_counts(const VmList& list) {
+  const auto count = [&](actors::ports::Reachability reachability) {
+    return std::ranges::count(list.vms, actors::name_of(reachability), &api::VmStatus::state);
+  };
+  const auto unreachable = count(actors::ports::Reachability::unreachable);
+  const auto stopped = count(actors::ports::Reachability::stopped);
+  std::string out = fmt::format("VMs: {} running", std::ssize(list.vms) - unreachable - stopped);
+  if (unreachable > 0) out += fmt::format(", {} UNREACHABLE", unreachable);
+  if (stopped > 0) out += fmt::format(", {} STOPPED with their host", stopped);
+  return out + fmt::format(", {} shut off", list.shut_off.size());
+}
+
 class StatusPrinter {
  public:
   explicit StatusPrinter(bool wide) : wide_(wide), width_(wide ? kAnyWidth : kTerminalWidth) {}
@@ -113,8 +127,8 @@ class StatusPrinter {
     for (const std::string& one : status.warnings)
       paragraph("\nwarning: " + one);
     for (const api::AlertStatus& one : status.alerts)
-      paragraph(fmt::format("\nALERT for {}: {} is {}: {}", age_text(one.age),
-                            actors::as_name(one.name), name_of(one.alert), one.text));
+      paragraph(fmt::format("\nALERT {} for {}: {}: {}", name_of(one.alert), age_text(one.age),
+                            actors::as_name(one.name), one.text));
   }
 
   void print(const api::Controllers& answer) const {
@@ -229,8 +243,7 @@ class StatusPrinter {
 
   // VMs that move or are broken come first, because the table may be cut.
   void notable_vms(VmList list) const {
-    const std::string all =
-        fmt::format("VMs: {} running, {} shut off", list.vms.size(), list.shut_off.size());
+    const std::string all = vm_counts(list);
     std::erase_if(list.vms, [](const auto& vm) { return !vm.notable; });
     std::erase_if(list.shut_off, [](const auto& vm) { return !vm.waits && !vm.why_not; });
     std::ranges::stable_partition(list.vms, [](const auto& vm) { return vm.target || vm.also_on; });
@@ -248,7 +261,7 @@ class StatusPrinter {
     TextTable rows{{"VM", "HOST", "STATE", ">SINCE", ">CORES", ">MEMORY", if_wide(">NET IN/OUT"),
                     if_wide(">DISK R/W"), "GOES TO", "WAITS FOR"}};
     for (const api::VmStatus& vm : vms)
-      rows.push_back({shown_name(vm.name, vm.id), vm.host.text, word_of(vm.state), age_text(vm.age),
+      rows.push_back({shown_name(vm.name, vm.id), vm.host.text, vm.state, age_text(vm.age),
                       cores(vm.cpu), memory_column(vm), net_column(vm), disk_column(vm),
                       vm.target ? vm.target->text : "", waits_column(vm, vm.waits)});
     table(rows);
@@ -292,10 +305,13 @@ int status(const StatusOptions& options) {
     if (const auto standby = ask(options.socket, api::GetControllers{});
         standby.ok() && standby.value().state != api::ControllerRole::leader)
       return show("status", standby, options.json, options.wide);
-  if (!answer.ok() || !options.power || options.json)
-    return show("status", answer, options.json, options.wide);
-  StatusPrinter{true}.wakes(answer.value());
-  return 0;
+  if (!answer.ok() || options.json) return show("status", answer, options.json, options.wide);
+  if (options.power) {
+    StatusPrinter{true}.wakes(answer.value());
+    return 0;
+  }
+  StatusPrinter{options.wide}.print(answer.value());
+  return answer.value().alerts.empty() ? 0 : kAlertIsOpen;
 }
 
 int list_hosts(const StatusOptions& options) {

@@ -73,7 +73,11 @@ Leader::Leader(reactor::Loop& loop, RunOptions options, Daemon& daemon, PoolHost
                [this](const auto& line) { publish(line); }),
       page_(loop, daemon.web_address(), controller_, energy_, dry_run_, daemon.peers(),
             !options_.simulate.empty()),
-      requests_(loop, controller_, energy_.accounts(), [this] { return daemon_.peers().view(); }) {
+      requests_(loop, controller_, energy_.accounts(), [this] {
+        api::ControlPlane plane = daemon_.peers().view();
+        plane.metrics_read_ago = page_.metrics_read_ago();
+        return plane;
+      }) {
   relay_.set(&controller_, &controller_);
   if (!config_.drivers.redis.listen.empty())
     enrolment_.emplace(

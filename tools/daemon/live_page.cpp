@@ -54,9 +54,12 @@ std::optional<Page> LivePage::answer(const std::string& path) {
   if (path == "/")
     return Page{"text/html; charset=utf-8", std::string{drivers::web::embedded_page()}};
   if (path == "/history") return Page{"application/json", history()};
-  if (path == "/metrics")
+  if (path == "/metrics") {
+    metrics_read_at_ = loop_.now();
     return Page{"text/plain; version=0.0.4; charset=utf-8",
-                actors::metrics_of(controller_, energy_.accounts(), turns_) + peers_.metrics()};
+                actors::metrics_of(loop_.now(), controller_, energy_.accounts(), turns_) +
+                    peers_.metrics()};
+  }
   constexpr std::string_view kExplain = "/explain/";
   return path.starts_with(kExplain) ? explain(path.substr(kExplain.size())) : std::nullopt;
 }

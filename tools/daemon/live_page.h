@@ -26,6 +26,10 @@ class LivePage {
     if (took >= std::chrono::milliseconds{50}) ++turns_.slow;
     turns_.nanoseconds += took.count();
   }
+  /// None: nobody has read /metrics yet.
+  std::optional<reactor::Duration> metrics_read_ago() const {
+    return metrics_read_at_ ? std::optional{loop_.now() - *metrics_read_at_} : std::nullopt;
+  }
 
  private:
   std::optional<drivers::web::Page> answer(const std::string& path);
@@ -44,6 +48,7 @@ class LivePage {
   std::deque<std::string> lines_;  ///< the last lines, for viewers that connect later
   std::string history_;            ///< built at most once a second, however many ask for it
   reactor::Instant history_at_{};
+  std::optional<reactor::Instant> metrics_read_at_;
   drivers::web::HttpServer server_;
   reactor::Timer timer_;
 };

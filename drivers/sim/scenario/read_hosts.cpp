@@ -38,6 +38,7 @@ void read_host(Reading& in, const YAML::Node& node, const std::string& label) {
                             {"asleep", Flag{&host.asleep}},
                             {"s3", Flag{&host.s3}},
                             {"bmc", Flag{&host.plan.reads_power}},
+                            {"bmc_uuid", Flag{&host.bmc_uuid}},
                             {"alarm", Flag{&host.alarm}},
                             {"suspend_takes", time(host.suspend_takes)},
                             {"resume_takes", time(host.resume_takes)}};

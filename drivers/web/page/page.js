@@ -54,8 +54,24 @@ function showFigures(pool) {
   say("possible", `${percent(Math.max(awake - used, 0), awake - Math.min(ideal, used))} of the best possible`);
   say("measured", measured ? `Meters covered ${percent(measured, covered)} of the time` : "All figures are estimated");
   const acts = pool.dry_run ? "dry run: shows its decisions, but does not act" : "running";
-  say("state", pool.why ? `nothing is moved now: ${pool.why}` : acts);
-  find("state").className = pool.why ? "bad" : "";
+  const alerts = pool.alerts.length ? `, with ${count(pool.alerts.length, "alert")}` : "";
+  say("state", pool.why ? `nothing is moved now: ${pool.why}` : acts + alerts);
+  find("state").className = pool.why || alerts ? "bad" : "";
+}
+
+// The rows change only with their texts, so that a command can be selected and copied.
+function showAlerts(alerts) {
+  const list = find("alerts");
+  list.hidden = alerts.length === 0;
+  document.title = alerts.length ? `(${alerts.length}) nemuri` : "nemuri";
+  while (list.childElementCount > alerts.length) list.lastChild.remove();
+  alerts.forEach((alert, place) => {
+    const row = list.children[place] || make(list, "li");
+    [asName(alert.name), alert.text, `for ${age(alert.for_ms)}`].forEach((text, column) => {
+      const cell = row.children[column] || make(row, "span");
+      if (cell.textContent !== text) cell.textContent = text;
+    });
+  });
 }
 
 // In a dry run, what acting would have saved takes the place of what was saved.
@@ -122,13 +138,14 @@ function showVm(host, { n, k }, [id, name, state, load, memory, wait]) {
   }
   if (vm.parentNode !== host.vms) host.vms.appendChild(vm);
   vm.seen = true;
-  const waits = wait >= LEAST_WAIT;
-  vm.className = `vm ${state}${waits ? " waits" : ""}`;
+  const lost = state === "unreachable" || state === "stopped", waits = wait >= LEAST_WAIT && !lost;
+  vm.className = `vm ${lost ? "lost" : state}${waits ? " waits" : ""}`;
   vm.style.width = `${k ? Math.min(100, (100 * ROWS_OF_VMS * memory) / k) : 10}%`;
   vm.style.setProperty("--load", Math.min(1, load / 1000).toFixed(2));
   vm.firstChild.textContent = name;
   const more = waits ? `, waits for ${(wait / 1000).toFixed(2)} more` : "";
-  vm.title = `${asName(name)} on ${n}: ${(load / 1000).toFixed(2)} cores${more}, ${gib(memory)} GiB, ${state}`;
+  const use = lost ? "" : `${(load / 1000).toFixed(2)} cores${more}, `;
+  vm.title = `${asName(name)} on ${n}: ${use}${gib(memory)} GiB, ${state}`;
   if (from) travel(vm, from);
 }
 
@@ -144,6 +161,7 @@ function travel(vm, from) {
 function show(pool) {
   find("hosts").classList.toggle("many", pool.hosts.length > MANY_HOSTS);
   for (const vm of vms.values()) vm.seen = false;
+  showAlerts(pool.alerts);
   showFigures(pool);
   showSavings(pool.savings);
   pool.hosts.forEach(showHost);

@@ -190,7 +190,7 @@ class Service(double.Handler):
             reset["@Redfish.ActionInfo"] = SYSTEM + "/ResetActionInfo"
         elif options.allowed:
             reset["ResetType@Redfish.AllowableValues"] = options.allowed.split(",")
-        out = {"@odata.id": SYSTEM, "Id": "1", "Name": "host", "UUID": "0", "Boot": {},
+        out = {"@odata.id": SYSTEM, "Id": "1", "Name": "host", "UUID": "7d3a9c50-11e2-4b8f-9a06-5c1f2e8d4b77", "Boot": {},
                "Links": {"Chassis": [{"@odata.id": CHASSIS}]},
                "Actions": {"#ComputerSystem.Reset": reset} if options.allowed else {}}
         state = self.server.bmc.power_state()

@@ -45,6 +45,14 @@ Duration settles_within(const Scenario& scenario) {
          settings.hold_warehouse + settings.window + kSpare + looks_of(scenario);
 }
 
+bool has_unfollowed_migration(Simulation& run) {
+  const std::vector<Vm>& vms = run.models().world().vms();
+  for (std::size_t vm = 0; vm < vms.size(); ++vm)
+    if (run.models().migrator().migrating(vm) && !run.reconciler().pool().migration_of(vms[vm].id))
+      return true;
+  return false;
+}
+
 std::vector<std::string> in_both(const std::vector<std::string>& a,
                                  const std::vector<std::string>& b) {
   std::vector<std::string> out;
@@ -71,11 +79,19 @@ Scenario with_chaos(Scenario scenario, ChaosSeed seed) {
 std::vector<std::string> come_to_rest(Simulation& run, const Scenario& scenario) {
   const Duration first = std::max(scenario.length - looks_of(scenario), Duration{0});
   const bool boots = !std::ranges::all_of(scenario.hosts, &HostModel::s3);
+  // If Redis loses the record of a precopy that does not converge, only an operator can end it.
+  const bool forgets =
+      std::ranges::count(scenario.faults, FaultKind::redis_emptied, &Fault::kind) > 0;
   const Duration end =
       scenario.length + actors::kSteadyAfter + kSharedLink + (boots ? kBootsFail : Duration{});
+  const auto awaits_operator = [&](Duration at) {
+    return forgets && at <= end + actors::Alerts::kLongMigration && has_unfollowed_migration(run);
+  };
   std::vector<std::string> stays;
-  for (Duration at = first; at <= end; at += kBetweenLooks) {
+  Duration last = end;
+  for (Duration at = first; at <= last; at += kBetweenLooks) {
     run.run_until(Instant{at});
+    if (awaits_operator(at)) last = std::max(last, at + kSharedLink);
     std::vector<std::string> wrong = unsettled(run.models(), run.reconciler(), Instant{at});
     std::ranges::sort(wrong);
     stays = at == first ? wrong : in_both(stays, wrong);

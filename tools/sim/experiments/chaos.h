@@ -23,7 +23,6 @@ class Simulation;
 struct ChaosSeed {
   std::int64_t seed = 1;
   std::int64_t rate = 12;
-  bool with_operations = true;  ///< some seeds have `nemuri recover`, reboots, or host.on_failure
 };
 
 sim::Scenario chaos_scenario(ChaosSeed seed);

@@ -123,16 +123,15 @@ std::vector<Fault> draw_faults(Random random, std::int64_t rate, const Scenario&
     if (std::ranges::none_of(out, same) && std::ranges::none_of(scenario.faults, same))
       out.push_back(next);
   }
-  // Only every tenth seed has a takeover, so that the seeds of regression tests keep their faults.
-  if (scenario.seed % 10 == 1 && !out.empty()) {
+  if (scenario.seed % 10 == 1 && !out.empty()) {  // every tenth seed has a takeover
     const Duration at = ms(random, 0, (calm - kShortest).count());
     out.push_back({FaultKind::lease_lost, {}, at, std::min(at + ms(random, 100, 20'000), calm)});
   }
   return out;
 }
 
-actors::api::Recover draw_recover(Random& random, const World& world, const Faults& faults,
-                                  const actors::Pool& pool) {
+actors::api::Recover draw_recover(Random& random, Models& models, const actors::Pool& pool) {
+  const World& world = models.world();
   const auto any_host = [&] { return random.pick(world.hosts()).model.plan.name; };
   std::vector names{any_host().text};
   for (const auto& [id, host] : pool.hosts)
@@ -144,7 +143,8 @@ actors::api::Recover draw_recover(Random& random, const World& world, const Faul
   if (const auto host = world.find(actors::HostId{out.name})) {
     const Host& there = world.hosts()[*host];
     const bool bmc_objects = (there.model.s3 || there.model.plan.reads_power) &&
-                             !faults.now(FaultKind::bmc_stale, there.model.plan.name);
+                             models.wake().bmc_owner(*host) == host &&
+                             !models.faults().now(FaultKind::bmc_stale, there.model.plan.name);
     out.options.host_is_off &= there.power == HostPower::off || bmc_objects;
     return out;
   }

@@ -5,8 +5,7 @@
 
 #include "actors/api/requests.h"
 #include "actors/pool/pool.h"
-#include "drivers/sim/faults.h"
-#include "drivers/sim/world.h"
+#include "drivers/sim/models.h"
 #include "reactor/random.h"
 
 namespace experiments {
@@ -32,7 +31,7 @@ std::vector<sim::ManualAction> draw_deeds(reactor::Random random, std::int64_t r
 /// What a careless operator types. The name is mostly that of a VM or host in trouble. The options
 /// are random, so most of their claims are wrong. But no host that runs is said to be off unless
 /// a BMC can contradict that.
-actors::api::Recover draw_recover(reactor::Random& random, const sim::World& world,
-                                  const sim::Faults& faults, const actors::Pool& pool);
+actors::api::Recover draw_recover(reactor::Random& random, sim::Models& models,
+                                  const actors::Pool& pool);
 
 }  // namespace experiments

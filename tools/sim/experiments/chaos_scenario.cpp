@@ -162,36 +162,71 @@ void use_servers(Random random, bool with_faults, Scenario& out) {
   }
 }
 
-// Hosts die, hang or are cut off for longer than nemuri waits. Some BMCs always say "off".
-void fail_hosts(Random random, Scenario& out) {
+// Some BMCs report no UUID, and some BMC addresses are wrong. If an address becomes wrong later,
+// only a UUID can show that.
+void mislead_bmcs(Random random, Scenario& out) {
+  for (HostModel& host : out.hosts)
+    host.bmc_uuid = random.chance(850);
+  if (!random.chance(250)) return;
+  const bool have_uuids = std::ranges::all_of(out.hosts, &HostModel::bmc_uuid);
+  const Duration at = have_uuids && random.chance(500) ? ms(random, 0, 60'000) : Duration{};
+  const FaultKind kind = random.chance(500) ? FaultKind::bmc_swapped : FaultKind::bmc_foreign;
+  const actors::HostId& host =
+      random.chance(500) ? out.vms.front().on : random.pick(out.hosts).plan.name;
+  out.faults.push_back({kind, host, at, kCalm});
+}
+
+void cut_off(const HostModel& host, Duration at, Duration until, Scenario& out) {
   using enum FaultKind;
+  for (const FaultKind kind : {link_lost, agent_silent, migration_cut, address_silent})
+    out.faults.push_back({kind, host.plan.name, at, until});
+}
+
+// A switch reboots, or the controller's own cable is pulled. The ports return one by one.
+void partition_network(Random random, Scenario& out) {
+  const Duration at = ms(random, 5'000, 40'000), back = at + ms(random, 30'000, 80'000);
+  out.faults.push_back({FaultKind::gateway_silent, {}, at, back});
+  for (const HostModel& host : out.hosts) {
+    const Duration own_port = random.chance(250) ? kCalm : back + ms(random, 0, 30'000);
+    if (random.chance(800)) cut_off(host, at, own_port, out);
+  }
+}
+
+// The host dies, hangs, or is cut off. Then its BMC may say "off" while it resets, or always.
+void fail_host(Random& random, const HostModel& host, Duration at, Scenario& out) {
+  const actors::HostId& name = host.plan.name;
+  const std::int64_t how = random.between(0, 4);
+  if (how == 0) return out.faults.push_back({FaultKind::host_dead, name, at, kCalm});
+  if (how == 1) return out.faults.push_back({FaultKind::host_crash, name, at, kCalm});
+  cut_off(host, at, kCalm, out);
+  if (host.s3) return;
+  const Duration reset = at + ms(random, 0, 30'000), reset_ends = reset + ms(random, 5'000, 50'000);
+  if (how == 3) out.faults.push_back({FaultKind::bmc_stale, name, {}, kCalm});
+  if (how == 4) out.faults.push_back({FaultKind::bmc_stale, name, reset, reset_ends});
+}
+
+// Hosts fail for longer than nemuri waits.
+void fail_hosts(Random random, Scenario& out) {
   if (std::ranges::all_of(out.hosts, &HostModel::s3)) use_servers(random.branch(0), false, out);
   out.settings.power.on_failure =
       random.chance(300) ? actors::OnFailure::restart : actors::OnFailure::fence;
+  mislead_bmcs(random.branch(1), out);
+  if (random.chance(250)) return partition_network(random.branch(2), out);
+  if (random.chance(200)) out.faults.push_back({FaultKind::gateway_silent, {}, {}, kCalm});
   const Duration first = ms(random, 5'000, 60'000);
-  const bool cuts_most = random.chance(200);
-  const bool fails_alone = !cuts_most && random.chance(700);
   const auto victim = std::ranges::find_if(out.hosts, [&](const HostModel& host) {
     return !host.s3 && std::ranges::count(out.vms, host.plan.name, &VmModel::on) > 0;
   });
-  if (fails_alone && victim != out.hosts.end()) {
+  if (victim != out.hosts.end() && random.chance(700)) {
     victim->plan.reads_power = true;
+    const bool others_stay_awake = random.chance(700);  // so that a fence has their votes
     for (HostModel& host : out.hosts)
-      host.plan.may_sleep &= host.asleep;  // a fence needs other hosts that answer
+      host.plan.may_sleep &= host.asleep || !others_stay_awake;
+    return fail_host(random, *victim, first, out);
   }
-  for (const HostModel& host : out.hosts) {
-    const int per_mille = cuts_most ? 800 : host.asleep ? 0 : 300;
-    if (fails_alone ? &host != std::to_address(victim) : !random.chance(per_mille)) continue;
-    const std::int64_t how = cuts_most ? 2 : random.between(0, 3);
-    const Duration at = cuts_most || fails_alone ? first : first + ms(random, 0, 30'000);
-    const auto kinds = how == 0 ? std::vector{host_dead}
-                       : how == 1
-                           ? std::vector{host_crash}
-                           : std::vector{link_lost, agent_silent, migration_cut, address_silent};
-    for (const FaultKind kind : kinds)
-      out.faults.push_back({kind, host.plan.name, at, kCalm});
-    if (how == 3 && !host.s3) out.faults.push_back({bmc_stale, host.plan.name, {}, kCalm});
-  }
+  for (const HostModel& host : out.hosts)
+    if (!host.asleep && random.chance(300))
+      fail_host(random, host, first + ms(random, 0, 30'000), out);
 }
 
 // These guests write faster than some links carry. A plain precopy, as that of the paper or of a
@@ -315,7 +350,8 @@ Scenario chaos_scenario(ChaosSeed seed) {
   out.deeds = draw_deeds(random.branch(6), seed.rate / 4, out, kCalm);
   write_heavily(random.branch(12), out);
   if (seed.seed % 4 == 3) use_servers(random.branch(9), seed.rate > 0, out);
-  const bool operates = seed.with_operations && seed.rate > 0;
+  const bool operates = seed.rate > 0;
+  if (random.branch(17).chance(400) && operates) out.work_until = kCalm;
   if (seed.seed % 3 == 0 && operates) out.recover_until = kCalm;
   if (random.branch(14).chance(250) && operates) out.reboot_until = kCalm;
   if (random.branch(15).chance(400) && operates) fail_hosts(random.branch(16), out);

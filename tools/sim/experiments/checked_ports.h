@@ -34,6 +34,9 @@ class CheckedPorts : public actors::ports::Hypervisor,
             actors::ports::Done<bool> done) override {
     to_.hypervisor.ping(host, uri, guard(std::move(done)));
   }
+  void ping(const actors::ports::Witness& witness, actors::ports::Done<bool> done) override {
+    to_.hypervisor.ping(witness, guard(std::move(done)));
+  }
   void look_up(const actors::HostId& host, const actors::VmId& vm,
                actors::ports::Done<actors::ports::DomainStatus> done) override {
     to_.hypervisor.look_up(host, vm, guard(std::move(done)));
@@ -87,6 +90,10 @@ class CheckedPorts : public actors::ports::Hypervisor,
   }
   void read(const actors::HostId& host, actors::ports::Done<actors::ports::Power> done) override {
     to_.wake.read(host, guard(std::move(done)));
+  }
+  void identify(const actors::HostId& host,
+                actors::ports::Done<actors::ports::BmcIdentity> done) override {
+    to_.wake.identify(host, guard(std::move(done)));
   }
   void give(const actors::HostId& host, const actors::ports::AgentCommand& command,
             actors::ports::Done<actors::CommandId> done) override {

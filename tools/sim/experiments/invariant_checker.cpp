@@ -32,7 +32,7 @@ std::optional<HostId> ticket_of(const actors::Pool& pool, const VmId& vm) {
 
 InvariantChecker::InvariantChecker(const reactor::Scheduler& loop, Models& models,
                                    const actors::Settings& settings)
-    : loop_(loop), models_(models), settings_(settings) {
+    : loop_(loop), models_(models), settings_(settings), fences_(loop, models) {
   models.world().add(*this);
 }
 
@@ -60,6 +60,7 @@ bool InvariantChecker::just_begun(std::size_t host) const {
 void InvariantChecker::happened(std::size_t host, std::size_t vm, DomainEvent domain_event) {
   hosts_changed_.insert(host);
   vms_changed_.insert(vm);
+  if (domain_event == DomainEvent::started) check_second_copy(host, vm);
   if (domain_event == DomainEvent::started && to_boot_.erase(vm) > 0)
     models_.world().wish(vm, Wish::runs);
   if (domain_event == DomainEvent::started && models_.world().vms()[vm].wish == Wish::off)
@@ -70,6 +71,16 @@ void InvariantChecker::happened(std::size_t host, std::size_t vm, DomainEvent do
   if (models_.hands().moves(vm) || !followed_.contains(vm)) return;
   if (domain_event == DomainEvent::stopped_migrated || domain_event == DomainEvent::stopped_failed)
     ended_[vm] = loop_.now();
+}
+
+// Rule 10 of design.md §8. The two parts of a postcopy are a complete copy, too.
+void InvariantChecker::check_second_copy(std::size_t host, std::size_t vm) {
+  const World& world = models_.world();
+  const std::vector<std::size_t>& on = world.vms()[vm].on;
+  const bool has_complete_copy = std::ranges::any_of(on, [&](std::size_t other) {
+    return other != host && runs_here(world.domain(other, vm)->state);
+  });
+  if (has_complete_copy || on.size() > 2) broke("a second copy", world.vms()[vm].model.name);
 }
 
 void InvariantChecker::note_stop(std::size_t host, std::size_t vm) {
@@ -101,6 +112,7 @@ void InvariantChecker::forget_end(std::size_t vm) {
 void InvariantChecker::controller_starts() {
   ended_.clear();
   followed_.clear();
+  fences_.controller_starts();
   for (std::size_t vm = 0; vm < models_.world().vms().size(); ++vm) {
     const Vm& known = models_.world().vms()[vm];
     if (known.end_forgotten) forget_end(vm);
@@ -131,6 +143,19 @@ void InvariantChecker::check_migrate(const MigrateCall& call) {
   const auto hold = std::min(settings_.hold_default, settings_.hold_warehouse);
   if (ended != ended_.end() && loop_.now() - ended->second < hold)
     broke("moved within its hold", call.vm.text());
+  check_promises(call);
+}
+
+// Rule 11 of design.md §8.
+void InvariantChecker::check_promises(const MigrateCall& call) {
+  const World& world = models_.world();
+  for (const auto& [name, promise] : promises_) {
+    const bool is_of_pool = !promise.vm && !promise.host;
+    const bool is_concerned = is_of_pool || promise.vm == world.find(call.vm) ||
+                              promise.host == world.find(call.source) ||
+                              promise.host == world.find(call.target);
+    if (promise.no_migration && is_concerned) broke("moved against " + name, call.vm.text());
+  }
 }
 
 void InvariantChecker::check_act(const HostId& host, const VmId& vm, DomainAct act) {
@@ -144,6 +169,8 @@ void InvariantChecker::check_act(const HostId& host, const VmId& vm, DomainAct a
   if (destroys && given_up_ == vm && !runs_here(there->state))
     models_.world().lose(*models_.world().find(vm));
   if (destroys && !owned.runs_nowhere()) broke("destroyed", vm.text());  // rule 4
+  const bool stops = act == DomainAct::shut_down || act == DomainAct::switch_off;
+  if (stops && !to_stop_.contains(*models_.world().find(vm))) broke("stopped unasked", vm.text());
   if (act == DomainAct::abort) check_abort(host, vm);
 }
 
@@ -166,7 +193,7 @@ void InvariantChecker::check_abort(const HostId& source, const VmId& vm) {
     broke("abort of a migration that has switched", vm.text());
 }
 
-// Rules 1 and 5 of design.md §8.
+// Rules 1, 5 and 11 of design.md §8.
 void InvariantChecker::check_agent_command(const HostId& host,
                                            const actors::ports::AgentCommand& command) {
   if (command.kind != actors::ports::CommandKind::suspend) return;
@@ -174,25 +201,16 @@ void InvariantChecker::check_agent_command(const HostId& host,
   const std::size_t here = *models_.world().find(host);
   if (in_use(here) && !just_begun(here)) broke("told to sleep while in use", host.text);
   if (models_.store().gone()) broke("told to sleep while not leading", host.text);
+  for (const auto& [name, promise] : promises_)
+    if (promise.no_sleep && promise.host.value_or(here) == here)
+      broke("told to sleep against " + name, host.text);
 }
 
-// Rule 9 of design.md §8. The controller needs some seconds to notice that a host is gone or back,
-// so only the faults that have lasted count for the other hosts.
+// Rule 9 of design.md §8.
 void InvariantChecker::check_power_off(const HostId& host) {
-  constexpr Duration kNoticed{15'000};
-  const Duration now = loop_.now().time_since_epoch();
-  const auto cut_off = std::ranges::count_if(models_.faults().all(), [&](const Fault& fault) {
-    return fault.kind == FaultKind::address_silent && fault.at + kNoticed < now &&
-           now < fault.until &&
-           models_.world().hosts()[*models_.world().find(fault.host)].power == HostPower::awake;
-  });
   if (settings_.power.on_failure != actors::OnFailure::fence)
-    broke("power cut without the setting", host.text);
-  if (models_.hypervisor().is_heard(*models_.world().find(host)))
-    broke("power cut while it answers", host.text);
-  if (cut_off > 1 &&
-      cut_off * 2 > std::ranges::count(models_.world().hosts(), HostPower::awake, &Host::power))
-    broke("power cut while most hosts are cut off", host.text);
+    return broke("power cut without the setting", host.text);
+  if (const auto rule = fences_.broken_by_cut(*models_.world().find(host))) broke(*rule, host.text);
 }
 
 // Checks rules 1 and 2 of design.md §8 on the simulated world.
@@ -207,6 +225,7 @@ void InvariantChecker::check(const actors::Reconciler& reconciler) {
     check_vm(vm);
   note_repair(reconciler.pool().repair);
   hear_of_stops();
+  if (settings_.power.on_failure == actors::OnFailure::fence) fences_.look();
   hosts_changed_.clear();
   vms_changed_.clear();
 }

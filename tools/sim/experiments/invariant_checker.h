@@ -12,10 +12,18 @@
 
 #include "actors/reconciler/reconciler.h"
 #include "drivers/sim/models.h"
+#include "tools/sim/experiments/fence_checker.h"
 
 namespace experiments {
 
 namespace sim = drivers::sim;
+
+/// What the pool has promised to the holder of an inhibitor (rule 11). It is about one VM, one
+/// host, or else the whole pool.
+struct Promise {
+  std::optional<std::size_t> vm{}, host{};
+  bool no_migration = true, no_sleep = false;
+};
 
 class InvariantChecker final : private sim::WorldListener {
  public:
@@ -27,6 +35,13 @@ class InvariantChecker final : private sim::WorldListener {
   void check_act(const actors::HostId& host, const actors::VmId& vm, actors::ports::DomainAct act);
   void check_power_off(const actors::HostId& host);
   void check_agent_command(const actors::HostId& host, const actors::ports::AgentCommand& command);
+
+  // The operator has asked for this, so it breaks no rule.
+  void expect_start(std::size_t vm) { to_boot_.insert(vm); }
+  void expect_stop(std::size_t vm) { to_stop_.insert(vm); }
+  void expect_move(std::size_t vm) { ended_.erase(vm); }
+  /// The promises that hold now, by the name of their inhibitor.
+  std::map<std::string, Promise>& promises() { return promises_; }
 
   /// Call this with each line of the tail.
   void read(const actors::Change& line);
@@ -48,6 +63,8 @@ class InvariantChecker final : private sim::WorldListener {
   void note_stop(std::size_t host, std::size_t vm);
   void hear_of_stops();
   void forget_end(std::size_t vm);
+  void check_promises(const actors::ports::MigrateCall& call);
+  void check_second_copy(std::size_t host, std::size_t vm);
   void check_abort(const actors::HostId& source, const actors::VmId& vm);
   void broke(const std::string& rule, const std::string& who);
   bool in_use(std::size_t host) const;
@@ -60,6 +77,8 @@ class InvariantChecker final : private sim::WorldListener {
   const reactor::Scheduler& loop_;
   sim::Models& models_;
   const actors::Settings settings_;
+  FenceChecker fences_;
+  std::map<std::string, Promise> promises_;
   std::set<std::size_t> followed_;                    ///< VMs whose migrations this controller knew
   std::map<std::size_t, reactor::Instant> ended_;     ///< by VM: the end of its last migration
   std::map<std::size_t, reactor::Instant> switched_;  ///< by VM: its last switch to postcopy
@@ -70,6 +89,7 @@ class InvariantChecker final : private sim::WorldListener {
   std::map<actors::HostId, std::set<actors::VmId>> tickets_;  ///< some may be returned by now
   std::optional<actors::VmId> given_up_;  ///< the operator lets the repair drop its memory
   std::set<std::size_t> to_boot_;         ///< the operator has confirmed their start
+  std::set<std::size_t> to_stop_;         ///< the operator has asked for their stop
   std::vector<std::string> broken_;
   std::int64_t migrations_ = 0, suspends_ = 0;
 };

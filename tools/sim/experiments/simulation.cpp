@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "actors/commands/commands.h"
 #include "tools/sim/experiments/chaos_faults.h"
 
 namespace experiments {
@@ -20,10 +19,12 @@ constexpr Duration kRecordEvery{1'000};
 
 /// True if a new reconciler starts in this scenario. It then reads the last samples again.
 bool started_again(const Scenario& scenario) {
-  return std::ranges::any_of(scenario.faults, [](const Fault& fault) {
+  const auto replaces_controller = [](const Fault& fault) {
     return (fault.kind == FaultKind::controller_killed || fault.kind == FaultKind::lease_lost) &&
            fault.until < Duration::max();
-  });
+  };
+  return scenario.work_until > Duration{} ||
+         std::ranges::any_of(scenario.faults, replaces_controller);
 }
 
 }  // namespace
@@ -43,7 +44,7 @@ Simulation::Simulation(const Scenario& scenario, SimulationOptions options)
         [to = options_.observer](const auto& over) { to->migration_over(over); });
   }
   models_.on_controller([this] { kill_controller(); }, [this] { start_controller(); });
-  if (scenario.recover_until > Duration{} || options_.definitions ||
+  if (std::max(scenario.recover_until, scenario.work_until) > Duration{} || options_.definitions ||
       settings_.power.on_failure != actors::OnFailure::alert)
     definitions_.emplace();
   start_controller();
@@ -51,10 +52,13 @@ Simulation::Simulation(const Scenario& scenario, SimulationOptions options)
   tick();
   if (scenario.operator_until > Duration{})
     play_operator(reactor::Random{static_cast<std::uint64_t>(scenario.seed)});
+  if (scenario.work_until > Duration{})
+    workday_ = std::make_unique<Workday>(loop_, *this, scenario);
 }
 
 // A new controller knows only its settings and what it reads from Redis and libvirt.
 void Simulation::start_controller() {
+  broker_.reset();
   checker_.controller_starts();
   ports_ = std::make_unique<CheckedPorts>(
       loop_,
@@ -77,6 +81,7 @@ void Simulation::start_controller() {
     setup.tail =
         if_current([this](const auto& line) { options_.tail(actors::api::answer_line(line)); });
   controller_ = std::make_unique<actors::Controller>(loop_, ports_->ports(), std::move(setup));
+  broker_ = std::make_unique<actors::Broker>(loop_, *controller_);
   relay_.set(controller_.get(), controller_.get());
   running_ = true;
   models_.store().tell(relay_);
@@ -85,6 +90,7 @@ void Simulation::start_controller() {
 // If Redis has lost the record of a migration, a new controller asks the operator to repair it.
 void Simulation::read(const actors::Change& line) {
   checker_.read(line);
+  if (broker_) broker_->note(line);
   if (options_.changed) options_.changed(line);
   if (line.reason.code != actors::ReasonCode::broken_by_owner) return;
   const VmId vm = VmId::parse(line.id).value();
@@ -94,29 +100,37 @@ void Simulation::read(const actors::Change& line) {
 void Simulation::recover(const actors::api::Recover& request, Duration reads) {
   const auto question =
       actors::commands::question_of(reconciler().pool(), definitions_.value(), request);
-  if (!running_ || !reconciler().leads() || !question.ok()) return;
+  if (!leads() || !question.ok()) return;
   controller_->plan_repair(question.value(), [this, reads](const auto& plan, const auto&) {
     loop_.after(reads, [this, plan] {
-      if (!plan.acts || !running_ || !reconciler().leads()) return;
-      auto command =
-          actors::commands::accept({loop_.now(), reconciler()}, actors::api::Repair{{}, plan});
-      if (command.ok()) controller_->commands(std::move(command).value().inputs);
+      if (plan.acts) (void)command(actors::api::Repair{{}, plan});
     });
   });
 }
 
 std::string Simulation::reboot(const actors::api::Reboot& request) {
-  if (!running_ || !reconciler().leads()) return "no controller leads";
-  auto command = actors::commands::accept({loop_.now(), reconciler()}, request);
-  if (!command.ok()) return command.error().detail;
-  controller_->commands(std::move(command).value().inputs);
-  return {};
+  const auto decision = command(request);
+  return decision.ok() ? std::string{} : decision.error().detail;
+}
+
+void Simulation::reload(actors::Settings settings) {
+  settings_ = std::move(settings);
+  if (!running_) return;
+  controller_->settings_changed(settings_, "conf.yaml has changed", {});
+  controller_->end_turn();
+}
+
+void Simulation::restart(actors::Settings settings) {
+  settings_ = std::move(settings);
+  if (!running_) return;
+  kill_controller();
+  start_controller();
 }
 
 void Simulation::play_operator(reactor::Random random) {
   const Duration reads = ms(random, 0, 3'000), pause = ms(random, 500, 6'000);
   if (loop_.now() < recover_until_)
-    recover(draw_recover(random, models_.world(), models_.faults(), reconciler().pool()), reads);
+    recover(draw_recover(random, models_, reconciler().pool()), reads);
   if (loop_.now() < reboot_until_) play_reboot(random);
   if (loop_.now() >= operator_until_) clear_up();
   loop_.after(pause, [=, this] { play_operator(random); });
@@ -148,7 +162,7 @@ void Simulation::clear_up() {
     if (models_.faults().now(FaultKind::host_dead, id)) models_.mend(FaultKind::host_dead, id);
   reboot({{}, actors::RebootAction::cancel});
   for (const auto& [id, host] : pool.hosts)
-    if (host.actor.in_maintenance() && running_ && reconciler().leads())
+    if (host.actor.in_maintenance() && leads())
       controller_->command(actors::input::MaintenanceAsked{id, false});
 }
 
@@ -164,7 +178,7 @@ void Simulation::play_standby() {
   if (!models_.faults().now(FaultKind::lease_lost)) return old_.reset();
   if (!running_ || models_.store().gone() || models_.store().isolated_for() < kLease) return;
   ports_->isolate();
-  old_ = {std::move(ports_), std::move(controller_)};
+  old_ = {std::move(ports_), std::move(controller_), std::move(broker_)};
   models_.hypervisor().client_ended();
   start_controller();
 }
@@ -188,9 +202,18 @@ void Simulation::stats(actors::ports::MigrationStats stats) {
   relay_.stats(std::move(stats));
 }
 
+// Types `virsh domjobabort` if an alert advises it.
+void Simulation::abort_long_migrations() {
+  for (const actors::Alert& alert : reconciler().alerts().open())
+    if (alert.reason.code == actors::ReasonCode::migrates_long)
+      (void)models_.migrator().abort(models_.world().find(VmId::parse(alert.id).value()).value());
+}
+
 void Simulation::tick() {
+  if (running_) abort_long_migrations();
   play_standby();
   if (old_) old_->controller->tick();
+  if (running_) broker_->tick();
   if (running_) controller_->tick();
   loop_.after(reactor::kTickPeriod, [this] { tick(); });
 }

@@ -1,0 +1,25 @@
+#include "actors/pool/reachability.h"
+
+namespace actors {
+
+using ports::Reachability;
+
+// A host counts as awake for a few seconds after it has fallen silent. While libvirtd restarts, the
+// agent still reports the VMs.
+Reachability reachability_on(reactor::Instant now, const Pool& pool, const Host& host) {
+  const HostActor& actor = host.actor;
+  if (actor.state() == HostState::awake || actor.connected() || pool.agent_reports(now, host))
+    return Reachability::seen;
+  const bool is_off = actor.state() == HostState::switched_off || actor.record().is_dead();
+  return is_off ? Reachability::stopped : Reachability::unreachable;
+}
+
+std::string_view shown_state(reactor::Instant now, const Pool& pool, const Vm& vm) {
+  const Reachability reachability = reachability_on(now, pool, pool.hosts.at(vm.actor.host()));
+  const bool has_other_host =
+      vm.actor.state() == VmState::moving || vm.actor.state() == VmState::stranded;
+  return reachability == Reachability::seen || has_other_host ? name_of(vm.actor.state())
+                                                              : name_of(reachability);
+}
+
+}  // namespace actors

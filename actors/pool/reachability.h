@@ -1,0 +1,16 @@
+// What nemuri knows of the VMs that it last saw on a host. The inventory keeps such VMs while their
+// host is silent, because they may still run. People must not take them for running VMs.
+#pragma once
+
+#include "actors/pool/pool.h"
+#include "actors/ports/broker.h"
+
+namespace actors {
+
+ports::Reachability reachability_on(reactor::Instant now, const Pool& pool, const Host& host);
+
+/// The state of a VM for people and their scripts: that of its actor, or `unreachable` or
+/// `stopped`.
+std::string_view shown_state(reactor::Instant now, const Pool& pool, const Vm& vm);
+
+}  // namespace actors

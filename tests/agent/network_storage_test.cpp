@@ -1,0 +1,64 @@
+// What the agent finds out about its gateway and its shared mounts, from a /proc of files.
+#include <doctest/doctest.h>
+
+#include <thread>
+
+#include "tests/agent/fake_kernel.h"
+#include "tools/agent/mount_watch.h"
+#include "tools/agent/witnesses.h"
+
+namespace network_storage_test {
+
+using actors::ports::Witness;
+using tools::agent::MountWatch;
+
+constexpr const char* kRoot = "21 1 8:1 / / rw - ext4 /dev/sda1 rw\n";
+constexpr const char* kVms = "40 21 0:40 / /srv/vms rw - nfs4 nas:/vms rw,hard,addr=192.0.2.20\n";
+constexpr const char* kBackup = "41 21 0:41 / /srv/backup rw - nfs filer:/b rw,addr=198.51.100.9\n";
+
+struct Proc : FakeKernel {
+  tools::agent::AgentSettings settings() const {
+    tools::agent::AgentSettings out;
+    out.proc = sys();
+    return out;
+  }
+  void mount(const std::string& table) const { write("1/mountinfo", kRoot + table); }
+};
+
+/// A mount is asked on a thread, so its answer needs some looks.
+bool comes_to(MountWatch& watch, const MountWatch::Lost& expected) {
+  for (int look = 0; look < 3'000; ++look) {
+    if (look > 0 && watch.look() == expected) return true;
+    if (look == 0) watch.look();
+    std::this_thread::sleep_for(std::chrono::milliseconds{10});
+  }
+  return false;
+}
+
+TEST_CASE_FIXTURE(Proc, "witnesses: only those count that the host reaches by the same interface") {
+  write("net/route",
+        "Iface\tDestination\tGateway \tFlags\tRefCnt\tUse\tMetric\tMask\t\tMTU\tWindow\tIRTT\n"
+        "br0\t00000000\t010200C0\t0003\t0\t0\t100\t00000000\t0\t0\t0\n"
+        "br0\t000200C0\t00000000\t0001\t0\t0\t100\t00FFFFFF\t0\t0\t0\n"
+        "eno2\t006433C6\t00000000\t0001\t0\t0\t0\t00FFFFFF\t0\t0\t0\n");
+  mount(std::string{kVms} + kBackup);
+  CHECK(witnesses_behind(settings(), "br0") ==
+        std::vector<Witness>{{"192.0.2.1", 53}, {"192.0.2.20", 2'049}});
+  CHECK(witnesses_behind(settings(), "eno2") == std::vector<Witness>{{"198.51.100.9", 2'049}});
+  CHECK(witnesses_behind(settings(), "eno3").empty());
+}
+
+TEST_CASE_FIXTURE(Proc, "mount watch: a shared mount is lost while it is gone, or gives errors") {
+  write("1/root/srv/vms/disk", "");
+  mount(kVms);
+  MountWatch watch{settings()};
+  CHECK(comes_to(watch, {}));
+  mount("");
+  CHECK(comes_to(watch, {{"/srv/vms", "it is no longer mounted"}}));
+  mount(kVms);
+  CHECK(comes_to(watch, {}));
+  remove("1/root/srv/vms");
+  CHECK(comes_to(watch, {{"/srv/vms", "No such file or directory"}}));
+}
+
+}  // namespace network_storage_test
