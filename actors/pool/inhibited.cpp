@@ -62,7 +62,8 @@ const Inhibitor* keeps_awake(const Pool& pool, const Host& host) {
 const Inhibitor* forbids_reboot(const Pool& pool, const Host& host) {
   const Inhibitors& all = pool.inhibitors;
   const auto needs_host = [&](const Inhibitor& one) {
-    return one.wakes() && one.holder != Holder::nemuri &&
+    const bool is_only_against_sleep = one.holder == Holder::person && one.what == Inhibit::sleep;
+    return one.wakes() && one.holder != Holder::nemuri && !is_only_against_sleep &&
            (!one.id.vm || host_of(pool, one) == host.name());
   };
   const Inhibitor* out = nullptr;

@@ -14,8 +14,8 @@ const Inhibitor* keeps_in_place(const Pool& pool, const VmId& vm, Motive motive)
 const Inhibitor* keeps_out(const Pool& pool, const Host& host);
 /// An inhibitor for which the host is woken. Skips those of VMs if VMs run there anyway.
 const Inhibitor* keeps_awake(const Pool& pool, const Host& host);
-/// An inhibitor of a person or a program that needs the host awake. It also counts in a
-/// maintenance.
+/// An inhibitor that shows that somebody works on the host. It also counts in a maintenance. A
+/// person's plain `--what sleep` does not: it only keeps nemuri from saving power.
 const Inhibitor* forbids_reboot(const Pool& pool, const Host& host);
 const Inhibitor* pauses(const Pool& pool);
 

@@ -41,7 +41,7 @@ TEST_CASE_FIXTURE(RebootPool, "reboot: empty hosts come first, and each VM moves
 }
 
 TEST_CASE("reboot: an empty host that somebody needs awake is not rebooted") {
-  const actors::api::Inhibit backup{{}, "h2", "backup", actors::Inhibit::sleep};
+  const actors::api::Inhibit backup{{}, "h2", "backup"};
   actors::api::Inhibit over = backup;
   over.end = true;
   RebootPool pool;
@@ -66,6 +66,12 @@ TEST_CASE("reboot: an empty host that somebody needs awake is not rebooted") {
   CHECK(pool.said[ReasonCode::host_reboots] == 0);
   REQUIRE(pool.run.command(over).ok());
   pool.wait_for(ReasonCode::reboot_passed);
+}
+
+TEST_CASE_FIXTURE(RebootPool, "reboot: a plain inhibitor against sleep does not hold it up") {
+  REQUIRE(run.command(actors::api::Inhibit{{}, "h2", "awake", actors::Inhibit::sleep}).ok());
+  REQUIRE(send(RebootAction::begin, {{"h2"}}) == "");
+  wait_for(ReasonCode::reboot_passed);
 }
 
 TEST_CASE_FIXTURE(RebootPool, "reboot: a dry run that begins in the middle reboots no host") {

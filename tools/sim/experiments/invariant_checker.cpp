@@ -201,9 +201,12 @@ void InvariantChecker::check_agent_command(const HostId& host,
   const std::size_t here = *models_.world().find(host);
   if (in_use(here) && !just_begun(here)) broke("told to sleep while in use", host.text);
   if (models_.store().gone()) broke("told to sleep while not leading", host.text);
-  for (const auto& [name, promise] : promises_)
-    if (promise.no_sleep && promise.host.value_or(here) == here)
+  const bool reboots = command.mode == actors::ports::SleepMode::reboot;
+  for (const auto& [name, promise] : promises_) {
+    const bool forbids = promise.no_sleep && !(reboots && promise.allows_reboot);
+    if (forbids && promise.host.value_or(here) == here)
       broke("told to sleep against " + name, host.text);
+  }
 }
 
 // Rule 9 of design.md §8.

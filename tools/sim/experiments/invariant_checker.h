@@ -23,6 +23,7 @@ namespace sim = drivers::sim;
 struct Promise {
   std::optional<std::size_t> vm{}, host{};
   bool no_migration = true, no_sleep = false;
+  bool allows_reboot = false;  ///< in spite of `no_sleep`
 };
 
 class InvariantChecker final : private sim::WorldListener {

@@ -56,7 +56,9 @@ void Workday::begin(const Job& job) {
     case Task::inhibit_vm: return inhibit(job, {{}, id_of(job.vm).text(), job.name}, of_vm);
     case Task::inhibit_host:
       if (job.coin)
-        return inhibit(job, {{}, name_of(job.host).text, job.name, Inhibit::sleep}, stays_awake);
+        return inhibit(
+            job, {{}, name_of(job.host).text, job.name, Inhibit::sleep},
+            {.host = job.host, .no_migration = false, .no_sleep = true, .allows_reboot = true});
       return inhibit(job, {{}, name_of(job.host).text, job.name},
                      {.host = job.host, .no_sleep = true});
     case Task::pause: return inhibit(job, {{}, {}, job.name, Inhibit::pause}, {.no_sleep = true});
