@@ -41,12 +41,14 @@ inline int remove(virDomainPtr domain) {
                               VIR_DOMAIN_AFFECT_LIVE);
 }
 
+inline bool runs(virDomainPtr domain) {
+  int state = 0;
+  return virDomainGetState(domain, &state, nullptr, 0) == 0 && state == VIR_DOMAIN_RUNNING;
+}
+
 /// Lets the VM run if it does not, and then removes the mark.
 inline int resume_and_remove(virDomainPtr domain) {
-  int state = 0;
-  const bool runs =
-      virDomainGetState(domain, &state, nullptr, 0) == 0 && state == VIR_DOMAIN_RUNNING;
-  if (!runs && virDomainResume(domain) != 0) return -1;
+  if (!runs(domain) && virDomainResume(domain) != 0) return -1;
   return remove(domain);
 }
 

@@ -29,11 +29,6 @@ int pause_and_mark(virDomainPtr domain, const actors::HostId& host) {
   return -1;
 }
 
-bool runs(virDomainPtr domain) {
-  int state = 0;
-  return virDomainGetState(domain, &state, nullptr, 0) == 0 && state == VIR_DOMAIN_RUNNING;
-}
-
 int call_libvirt(virDomainPtr domain, const MemoryAction& action, const actors::HostId& host) {
   using enum MemoryAction::Kind;
   switch (action.kind) {
@@ -44,7 +39,8 @@ int call_libvirt(virDomainPtr domain, const MemoryAction& action, const actors::
       return virDomainSetMemoryStatsPeriod(domain, static_cast<int>(action.period.count() / 1'000),
                                            VIR_DOMAIN_AFFECT_LIVE);
     case pause: return pause_and_mark(domain, host);
-    case end_pause: return runs(domain) ? drivers::pause_mark::remove(domain) : -1;
+    case end_pause:
+      return drivers::pause_mark::runs(domain) ? drivers::pause_mark::remove(domain) : -1;
     case resume: break;
   }
   return drivers::pause_mark::resume_and_remove(domain);
@@ -149,7 +145,8 @@ void Balloons::finish(const MemoryAction& action, const reactor::Result<reactor:
   changed_(action.vm);
   if (action.kind == set_size && !result.ok()) manager_.refused(action.vm);
   const bool runs_again = (action.kind == resume || action.kind == end_pause) && result.ok();
-  if (runs_again || (action.kind == pause && !result.ok())) mark_paused(action.vm, false);
+  // A pause that reports an error may still have happened. If the VM runs, end_pause follows.
+  if (runs_again) mark_paused(action.vm, false);
   if (action.kind == pause && result.ok())
     drivers::log::warn("paused VM {}, because this host has run out of memory", action.vm.text());
   if (action.kind == resume)
