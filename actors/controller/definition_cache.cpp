@@ -173,9 +173,8 @@ void DefinitionCache::prepare(const Findings& findings, const ports::Done<reacto
     if (findings.declares_dead) next.outdated_on = findings.question.host;
     if (findings.declares_dead && one.facts.kept_from_dead) next.runs = one.facts.interrupted;
     const auto put = definitions_.put(one.vm, std::move(next));
-    if (!is_new) continue;
-    if (!put.ok()) return done(put);
-    chosen.push_back(one.vm);
+    if (is_new && !put.ok()) return done(put);
+    if (put.ok() && (is_new || findings.declares_dead)) chosen.push_back(one.vm);
   }
   definitions_.confirm(chosen, done);
 }
