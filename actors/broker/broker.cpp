@@ -23,10 +23,8 @@ namespace {
 constexpr const char* kCannotAct = "the controller cannot act now: ";
 constexpr Duration kOutageEnds{20'000};  // a restart of libvirtd, or a failover of Redis
 
-reactor::Result<HostId> quickest_host(const Pool& pool) {
-  const Host* best = nullptr;
-  for (const Host* host : pool.in_order())
-    if (takes_vms(*host) && (!best || ready_rank(*host) < ready_rank(*best))) best = host;
+reactor::Result<HostId> any_host(const Pool& pool) {
+  const Host* best = quickest_host(pool);
   if (!best) return Error{Errc::busy, "no host can be used; see nemuri status"};
   return best->name();
 }
@@ -81,7 +79,7 @@ Broker::Step Broker::advance(Ticket ticket, Open& open) {
 Broker::Step Broker::begin(Open& open) {
   ports::Claim& claim = open.claim;
   if (claim.kind == ClaimKind::host) {
-    const auto host = claim.host.text.empty() ? quickest_host(pool()) : claim.host;
+    const auto host = claim.host.text.empty() ? any_host(pool()) : claim.host;
     if (!host.ok()) return host.error();
     open.inhibitor.id.host = host.value();
   } else if (claim.kind != ClaimKind::all_hosts) {
@@ -164,7 +162,7 @@ Broker::Step Broker::begin_with_new_vm(Open& open) {
   const auto place = commands::accept({loop_.now(), controller_.reconciler()},
                                       api::Place{{}, {}, tied_to.value()}, vm);
   if (!place.ok() && (claim.kind == ClaimKind::start || !is_free)) return place.error();
-  const auto host = place.ok() ? *place.value().answer.host : quickest_host(pool());
+  const auto host = place.ok() ? *place.value().answer.host : any_host(pool());
   if (!host.ok()) return host.error();
   open.inhibitor.id.host = host.value();
   open.inhibitor.memory = place.ok() ? vm.memory : Kib{};

@@ -58,6 +58,7 @@ bool names_machine(std::string_view bmc_uuid, std::string_view machine) {
 bool BmcEvidence::begins_check(reactor::Instant now, bool answers, bool has_passed) {
   if (!answers) {
     checked_at_.reset();
+    doubted_at_.reset();
     return false;
   }
   off_since_.reset();
@@ -76,6 +77,13 @@ void BmcEvidence::read_while_silent(reactor::Instant now, std::optional<ports::P
     off_since_ = now;
 }
 
+bool BmcEvidence::is_refuted(reactor::Instant heard_at) {
+  constexpr Duration kSampleTakes{1'000};  // from the host to the controller
+  if (!doubted_at_ || heard_at < *doubted_at_ + kSampleTakes) return false;
+  doubted_at_.reset();
+  return true;
+}
+
 bool BmcEvidence::identified(const ports::BmcIdentity& identity) {
   identity_ = identity;
   return std::exchange(was_off_in_test_, false);
@@ -89,6 +97,10 @@ Duration BmcEvidence::steady_in(reactor::Instant now) const {
 // The BMC is checked with each setting of `host.on_failure`, because `nemuri recover` needs it,
 // too.
 void HostActor::check_bmc(const HostContext& context) {
+  if (bmc_.is_refuted(heard_at()) && !record_.doubts_bmc()) {
+    edit_record().check_bmc(false);
+    edit_record().set_proven_bmc(std::nullopt);
+  }
   if (!profile_.is_watched()) return;
   if (bmc_.begins_check(context.now, answers(), record_.bmc_is_right() == true))
     context.out.ask(effect::ReadPower{config_.name});
@@ -98,8 +110,8 @@ void HostActor::judge_reading(const HostContext& context, std::optional<ports::P
   const bool is_on = power == ports::Power::on;
   if (answers()) {
     if (!power) return;
-    if (is_on != record_.bmc_is_right()) edit_record().check_bmc(is_on);
-    if (!is_on && record_.proven_bmc()) edit_record().set_proven_bmc(std::nullopt);
+    if (!is_on) bmc_.doubt(context.now);
+    if (is_on && record_.bmc_is_right() != true) edit_record().check_bmc(true);
     if (is_on && profile_.is_watched()) context.out.ask(effect::IdentifyBmc{config_.name});
     return;
   }

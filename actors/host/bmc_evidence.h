@@ -23,6 +23,11 @@ class BmcEvidence {
   bool begins_check(reactor::Instant now, bool answers, bool has_passed);
   /// Takes a reading from a time when the host does not answer. None: the reading has failed.
   void read_while_silent(reactor::Instant now, std::optional<ports::Power> power);
+  /// The BMC says "off" at a time when the host seems to answer.
+  void doubt(reactor::Instant now) { doubted_at_ = doubted_at_.value_or(now); }
+  /// True, once, if the host was heard well after its BMC said "off". A host that has lost its
+  /// power still seems to answer for some seconds, so the reading alone shows no fault of the BMC.
+  bool is_refuted(reactor::Instant heard_at);
   void note_power_cut() { was_cut_ = true; }
   /// The BMC said "on" before the host's wake test, and says "off" now that the host is down.
   void note_off_in_wake_test() { was_off_in_test_ = true; }
@@ -39,11 +44,13 @@ class BmcEvidence {
   static void fields(auto& archive, auto& self) {
     archive("checked_at", self.checked_at_)("off_since", self.off_since_)("was_cut", self.was_cut_);
     archive("was_off_in_test", self.was_off_in_test_)("identity", self.identity_);
+    archive("doubted_at", self.doubted_at_);
   }
 
  private:
   std::optional<reactor::Instant> checked_at_;  ///< none: not since the host answers
   std::optional<reactor::Instant> off_since_;   ///< all readings since then have said "off"
+  std::optional<reactor::Instant> doubted_at_;  ///< it said "off" while the host seemed to answer
   bool was_cut_ = false, was_off_in_test_ = false;
   std::optional<ports::BmcIdentity> identity_;
 };

@@ -11,6 +11,7 @@ namespace {
 constexpr Duration kLookAgain{1'000};
 constexpr Duration kReadPowerEvery{5'000};
 constexpr Duration kTryAgain{15'000};  // longer than a ping, and than the next reading of the BMC
+constexpr Duration kWakeAnotherAfter{30'000};  // longer than a restart of libvirtd and the agent
 constexpr Duration kPingInSilence{5'000}, kPingAtRest{300'000};  // of the witnesses
 /// A witness keeps its vote if one ping is lost.
 constexpr Duration kVoteLasts = 2 * kPingInSilence + ports::kWitnessTimeout;
@@ -31,6 +32,7 @@ std::vector<HostMonitor::Ask> HostMonitor::on(reactor::Instant now, const Monito
   follow_quorum(now, facts);
   if (!facts.is_silent || !facts.trusts_bmc) return out;
   if (must_read_power(now, facts)) out.push_back(Ask::read_power);
+  if (must_wake_another(now, facts)) out.push_back(Ask::wake_another);
   const bool may_restart = facts.is_off && facts.may_repair;
   if (now >= silence_->act_at && (may_restart || must_fence(now, facts))) {
     silence_->act_at = now + kTryAgain;
@@ -48,10 +50,21 @@ bool HostMonitor::must_plan_again(reactor::Instant now, const MonitorFacts& fact
 
 // While the host answers, the pings only show people whether it has a witness.
 bool HostMonitor::must_ping_witnesses(reactor::Instant now, const MonitorFacts& facts) {
-  if (!facts.fences || (!facts.answers && !silence_)) return false;
+  if (!facts.fences || !facts.names_witness || (!facts.answers && !silence_)) return false;
   const Duration pause = silence_ ? kPingInSilence : kPingAtRest;
   if (witnesses_pinged_at_ && now - *witnesses_pinged_at_ < pause) return false;
   witnesses_pinged_at_ = now;
+  return true;
+}
+
+// If the only awake host falls silent, another host must show that their switch works. The failover
+// needs that host anyway. The request is repeated, so that the host stays awake during the wait.
+bool HostMonitor::must_wake_another(reactor::Instant now, const MonitorFacts& facts) {
+  Silence& silence = *silence_;
+  const bool is_needed = facts.fences && facts.may_act && silence.power == ports::Power::on &&
+                         facts.votes.answering <= 1 && has_witness(now);
+  if (!is_needed || now - silence.since < kWakeAnotherAfter || now < silence.wake_at) return false;
+  silence.wake_at = now + kTryAgain;
   return true;
 }
 
@@ -74,8 +87,10 @@ void HostMonitor::follow_quorum(reactor::Instant now, const MonitorFacts& facts)
   }
   silence.quorum_since.reset();
   if (now - silence.since <= kVoteLasts) return;  // the first pings and connections are under way
-  const bool is_isolated = !witness_answers && facts.votes.answering <= 1;
-  silence.saw_partition |= !facts.leads || facts.votes.vms_are_missing || is_isolated;
+  const Votes& votes = facts.votes;
+  const bool is_isolated = votes.answering == 0 || (votes.answering == 1 && !witness_answers);
+  silence.saw_partition |=
+      !facts.leads || votes.vms_are_missing || votes.is_one_lost || is_isolated;
 }
 
 bool HostMonitor::has_witness(reactor::Instant now) const {
@@ -110,15 +125,26 @@ void HostMonitor::repair_ended(reactor::Instant now, bool has_failed) {
   plan_again_at_ = failovers_ > 0 ? std::optional{now + kLookAgain} : std::nullopt;
 }
 
-bool HostMonitor::must_fence(reactor::Instant now, const MonitorFacts& facts) const {
+std::string_view HostMonitor::why_not_fence(reactor::Instant now, const MonitorFacts& facts) const {
   const Silence& silence = *silence_;
-  if (!facts.fences || !facts.may_fence || !facts.trusts_bmc || !silence.quorum_since) return false;
-  const bool stays_on = silence.power == ports::Power::on && !silence.was_off;
+  if (facts.in_maintenance) return "it is in maintenance, so somebody may work on it";
   // After our first attempt, the host counts as stopped, too.
-  const bool is_shutting_down = facts.was_stopped && silence.power_offs == 0;
-  const Duration wait = silence.saw_partition ? kFenceAfterPartition : kFenceAfter;
-  return stays_on && !is_shutting_down && silence.power_offs < kMaxPowerOffs &&
-         now - *silence.quorum_since >= wait + facts.may_boot;
+  if (facts.was_stopped && silence.power_offs == 0) return "somebody has begun to shut it down";
+  if (silence.was_off) return "it has been off meanwhile, so somebody may have switched it on";
+  if (silence.power != ports::Power::on) return "its BMC does not say that it is on";
+  if (silence.power_offs >= kMaxPowerOffs) return "its BMC has not obeyed; cut its power yourself";
+  if (!silence.quorum_since)
+    return "too few other hosts or witnesses answer, so the network may be the cause";
+  if (!facts.may_act) return "the pool is paused or held; see nemuri status";
+  if (silence.saw_partition && now - *silence.quorum_since < kFenceAfterPartition + facts.may_boot)
+    return "the network may have failed, so nemuri waits five minutes for this host's port";
+  return {};
+}
+
+bool HostMonitor::must_fence(reactor::Instant now, const MonitorFacts& facts) const {
+  if (!facts.fences || !facts.is_unreachable || !facts.trusts_bmc) return false;
+  return why_not_fence(now, facts).empty() &&
+         now - *silence_->quorum_since >= kFenceAfter + facts.may_boot;
 }
 
 bool HostMonitor::is_news(const Reason& why) {

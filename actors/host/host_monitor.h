@@ -12,12 +12,14 @@ namespace actors {
 struct Votes {
   std::int64_t answering = 0;
   std::int64_t missing = 0;      ///< they do not answer, and may be on
+  bool is_one_lost = false;      ///< one of the missing hosts should answer: it does not just boot
   bool vms_are_missing = false;  ///< another host with VMs does not answer
 
   /// True if the controller is on the healthy side of the network. One host that answers has no
-  /// vote, because it may be the controller's own.
+  /// vote, because it may be the controller's own. A witness alone is not enough, because it may
+  /// not be behind the switch of the hosts.
   bool is_quorum(bool witness_answers) const {
-    const std::int64_t in_favour = std::max<std::int64_t>(answering - 1, 0) + witness_answers;
+    const std::int64_t in_favour = answering - 1 + witness_answers;
     return !vms_are_missing && in_favour > missing;
   }
 };
@@ -27,6 +29,7 @@ struct MonitorFacts {
   bool fences = false;  ///< `host.on_failure` is `fence`
   /// The BMC belongs to the host, and said "on" when the host last answered. So "off" is news.
   bool trusts_bmc = false;
+  bool names_witness = false;
   bool is_away = false;      ///< it has VMs, and its libvirt does not answer
   bool leads = false;        ///< this controller reads the hosts' samples
   bool is_silent = false;    ///< it is away, and its agent does not report either
@@ -34,14 +37,16 @@ struct MonitorFacts {
   bool was_stopped = false;  ///< somebody has begun to shut it down
   bool is_dead = false;
   bool may_repair = false;
-  bool may_fence = false;  ///< the state of the pool and of the host allow a power cut
+  bool may_act = false;         ///< the pool is neither paused nor held
+  bool is_unreachable = false;  ///< that is the state of the host
+  bool in_maintenance = false;
   Votes votes{};
   Duration may_boot{};  ///< it may be booting, which takes so long
 };
 
 class HostMonitor {
  public:
-  enum class Ask { read_power, ping_witnesses, ping, plan_repair };
+  enum class Ask { read_power, ping_witnesses, wake_another, ping, plan_repair };
   /// Longer than a restart of a host's network, or a switch's spanning tree.
   static constexpr std::chrono::seconds kFenceAfter{60};
   /// The ports of a switch return one by one, and a slow one may need minutes.
@@ -70,10 +75,9 @@ class HostMonitor {
   std::optional<Duration> silent_for(reactor::Instant now) const {
     return silence_ ? std::optional{now - silence_->since} : std::nullopt;
   }
-  /// True if the present silence lacks a quorum now.
-  bool lacks_quorum() const { return silence_ && !silence_->quorum_since; }
-  /// True if the present silence needs the longer wait.
-  bool saw_partition() const { return silence_ && silence_->saw_partition; }
+  /// What forbids a power cut during the present silence, other than the usual wait. Empty:
+  /// nothing.
+  std::string_view why_not_fence(reactor::Instant now, const MonitorFacts& facts) const;
   /// True if a witness has answered one of the last regular pings.
   bool has_witness(reactor::Instant now) const;
 
@@ -86,8 +90,8 @@ class HostMonitor {
  private:
   struct Silence {
     reactor::Instant since{};
-    reactor::Instant look_at{}, read_at{}, act_at{};  ///< when each may happen next
-    std::optional<reactor::Instant> quorum_since{};   ///< without a break
+    reactor::Instant look_at{}, read_at{}, wake_at{}, act_at{};  ///< when each may happen next
+    std::optional<reactor::Instant> quorum_since{};              ///< without a break
     bool saw_partition = false;
     std::optional<ports::Power> power{};  ///< the last reading during the silence
     bool was_off = false;                 ///< if it is on again, somebody has switched it on
@@ -99,12 +103,13 @@ class HostMonitor {
       archive("act_at", self.act_at)("quorum_since", self.quorum_since);
       archive("saw_partition", self.saw_partition)("power", self.power)("was_off", self.was_off);
       archive("awaits_identity", self.awaits_identity)("power_offs", self.power_offs);
-      archive("said", self.said);
+      archive("wake_at", self.wake_at)("said", self.said);
     }
   };
 
   bool must_plan_again(reactor::Instant now, const MonitorFacts& facts);
   bool must_ping_witnesses(reactor::Instant now, const MonitorFacts& facts);
+  bool must_wake_another(reactor::Instant now, const MonitorFacts& facts);
   bool must_read_power(reactor::Instant now, const MonitorFacts& facts);
   void follow_quorum(reactor::Instant now, const MonitorFacts& facts);
   bool must_fence(reactor::Instant now, const MonitorFacts& facts) const;

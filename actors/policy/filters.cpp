@@ -103,6 +103,13 @@ ReadyRank ready_rank(const Host& host) {
       actor.state() == HostState::asleep ? ReadyRank::State::asleep : ReadyRank::State::suspending};
 }
 
+const Host* quickest_host(const Pool& pool) {
+  const Host* best = nullptr;
+  for (const Host* host : pool.in_order())
+    if (takes_vms(*host) && (!best || ready_rank(*host) < ready_rank(*best))) best = host;
+  return best;
+}
+
 std::optional<Reason> why_not(const Placement& placement) {
   for (const auto filter : kFilters)
     if (Verdict no = filter(placement)) return no;

@@ -18,6 +18,8 @@ struct ReadyRank {
   friend auto operator<=>(const ReadyRank&, const ReadyRank&) = default;
 };
 ReadyRank ready_rank(const Host& host);
+/// The host that takes VMs, and is ready first. Null: no host takes VMs.
+const Host* quickest_host(const Pool& pool);
 
 /// Who asks. This decides which filters apply.
 enum class Asker {

@@ -37,8 +37,11 @@ std::string why_bmc_is_not_trusted(const Pool& pool, const Host& host) {
   if (!identity) return "its BMC has not answered yet; if this stays, check its address and login";
   if (const Host* owner = other_owner(pool, host, *identity))
     return "its BMC's address leads to " + owner->name().text + "; correct that address";
-  return "its BMC does not report this host's UUID, so it may belong to another server; check its "
-         "address, empty the host, and type `nemuri power test " +
+  const std::string doubt =
+      "its BMC does not report this host's UUID, so it may belong to another server; ";
+  if (!actor.may_sleep() || host.limits.why_never_sleeps())
+    return doubt + "only a wake test could prove it, and this host never sleeps";
+  return doubt + "check its address, empty the host, and type `nemuri power test " +
          host.name().text + "`";
 }
 
@@ -58,10 +61,12 @@ Votes votes_on(const Pool& pool, const Host& host) {
   for (const auto& [id, other] : pool.hosts) {
     if (&other == &host) continue;
     if (!other.actor.connected() && had_vms(other)) out.vms_are_missing = true;
-    if (other.actor.answers())
-      ++out.answering;
-    else if (!is_known_off(other))
-      ++out.missing;
+    const HostState state = other.actor.state();
+    const bool is_missing = !other.actor.answers() && !is_known_off(other);
+    out.answering += other.actor.answers();
+    out.missing += is_missing;
+    out.is_one_lost |=
+        is_missing && (state == HostState::unreachable || state == HostState::faulty);
   }
   return out;
 }
@@ -101,14 +106,19 @@ std::string why_not_covered(reactor::Instant now, const Pool& pool, const Host& 
   const std::string hangs = "if it hangs, its power stays on, because ";
   if (const auto& identity = host.actor.bmc().identity(); identity && !identity->cuts_power)
     return hangs + "its power state is not read by `ipmi` or `redfish`";
-  const Votes votes = votes_on(pool, host);
+  Votes votes = votes_on(pool, host);
+  votes.answering = std::max<std::int64_t>(votes.answering, 1);  // nemuri would wake a host
   if (votes.is_quorum(host.monitor.has_witness(now))) return {};
   if (votes.vms_are_missing || votes.missing > 0)
     return hangs + "too many other hosts do not answer, and may be on";
-  return hangs +
-         "nemuri could not tell that from a fault of its own network: neither the host's gateway "
-         "(TCP port 53) nor an NFS server outside the pool answers; keep three hosts awake, or "
-         "let the gateway accept or reject that port";
+  const std::string doubt = hangs + "nemuri could not tell that from a fault of its own network: ";
+  if (witnesses_of(pool, host).empty())
+    return doubt +
+           "its agent names no witness; upgrade an agent of release 1.0, or keep three hosts awake";
+  return doubt +
+         "neither the host's gateway (TCP port 53) nor an NFS server outside the pool answers; "
+         "keep three hosts awake, or let the gateway accept that port; nemuri asks every five "
+         "minutes";
 }
 
 }  // namespace actors

@@ -1,5 +1,6 @@
 #include "actors/reconciler/host_failures.h"
 
+#include "actors/policy/filters.h"
 #include "actors/pool/inhibited.h"
 #include "actors/pool/quorum.h"
 
@@ -41,20 +42,14 @@ void HostFailures::reconcile(Host& host) {
 void HostFailures::explain_delay(Host& host, const MonitorFacts& facts) {
   const HostMonitor& monitor = host.monitor;
   if (!facts.is_silent || monitor.silent_for(context_.now) <= HostMonitor::kFenceAfter) return;
-  const auto keep_power = [&](const char* why) {
-    say(host, {.code = ReasonCode::not_fenced, .detail = why});
-  };
   if (!facts.trusts_bmc)
     return say(host, {ReasonCode::no_failover,
                       {},
                       host.name().text,
                       "its BMC has not proved that it belongs to this host"});
-  if (!facts.fences || host.actor.state() != HostState::unreachable) return;
-  if (monitor.lacks_quorum())
-    return keep_power("too few other hosts or witnesses answer, so the network may be the cause");
-  if (monitor.saw_partition() &&
-      monitor.silent_for(context_.now) < HostMonitor::kFenceAfterPartition)
-    keep_power("the network has just failed, so nemuri waits five minutes for this host's port");
+  if (!facts.fences || !facts.is_unreachable || host.actor.bmc().says_off()) return;
+  if (const std::string_view why = monitor.why_not_fence(context_.now, facts); !why.empty())
+    say(host, {.code = ReasonCode::not_fenced, .detail = std::string{why}});
 }
 
 // After a power cut of the whole pool, a host that this controller has never heard may still boot.
@@ -64,6 +59,7 @@ MonitorFacts HostFailures::facts(const Host& host) const {
   MonitorFacts out{.answers = actor.answers(),
                    .fences = power.on_failure == OnFailure::fence,
                    .trusts_bmc = actor.record().trusts_bmc()};
+  out.names_witness = out.fences && !witnesses_of(pool_, host).empty();
   if (actor.connected() || pool_.settings.dry_run) return out;
   out.is_away = had_vms(host);
   out.leads = !guard_.why_not_leading();
@@ -74,8 +70,9 @@ MonitorFacts HostFailures::facts(const Host& host) const {
   out.was_stopped = actor.record().last_power() == LastPower::switched_off;
   out.is_dead = actor.record().is_dead();
   out.may_repair = guard_.synced() && !pool_.repair && !pauses(pool_);
-  out.may_fence =
-      guard_.may_act() && actor.state() == HostState::unreachable && !actor.in_maintenance();
+  out.may_act = guard_.may_act();
+  out.is_unreachable = actor.state() == HostState::unreachable;
+  out.in_maintenance = actor.in_maintenance();
   if (out.is_away && out.fences) out.votes = votes_on(pool_, host);
   if (!actor.power().heard_once()) out.may_boot = actor.profile().up_takes;
   return out;
@@ -87,11 +84,23 @@ void HostFailures::carry_out(const Host& host, HostMonitor::Ask ask) {
     case HostMonitor::Ask::read_power: return context_.ask(effect::ReadPower{name});
     case HostMonitor::Ask::ping: return context_.ask(effect::Ping{name, pool_.libvirt_uri(host)});
     case HostMonitor::Ask::plan_repair: return context_.ask(effect::PlanRepair{name});
+    case HostMonitor::Ask::wake_another: return wake_another(host);
     case HostMonitor::Ask::ping_witnesses:
       for (ports::Witness& witness : witnesses_of(pool_, host))
         context_.ask(effect::PingWitness{name, std::move(witness)});
       return;
   }
+}
+
+void HostFailures::wake_another(const Host& silent) {
+  constexpr std::chrono::minutes kStaysAwake{1};
+  const Host* other = quickest_host(pool_);
+  if (!other) return;
+  inhibitions_.take(input::InhibitAsked{{{{}, other->name(), "on_failure"},
+                                         Inhibit::sleep,
+                                         Holder::nemuri,
+                                         "it must show that only " + silent.name().text + " fails",
+                                         context_.now + kStaysAwake}});
 }
 
 void HostFailures::cut_power(Host& host) {

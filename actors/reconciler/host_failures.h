@@ -2,6 +2,7 @@
 // repair of `nemuri recover`, without its question. Source: design.md §15.
 #pragma once
 
+#include "actors/reconciler/inhibitions.h"
 #include "actors/reconciler/repairs.h"
 
 namespace actors {
@@ -11,8 +12,13 @@ bool awaits_failover(const TurnContext& context, const PoolGuard& guard, const H
 
 class HostFailures {
  public:
-  HostFailures(TurnContext& context, const PoolGuard& guard, Repairs& repairs)
-      : context_(context), pool_(context.pool), guard_(guard), repairs_(repairs) {}
+  HostFailures(TurnContext& context, const PoolGuard& guard, Inhibitions& inhibitions,
+               Repairs& repairs)
+      : context_(context),
+        pool_(context.pool),
+        guard_(guard),
+        inhibitions_(inhibitions),
+        repairs_(repairs) {}
 
   void reconcile(Host& host);
   void take(const input::PowerDone& event);
@@ -25,6 +31,7 @@ class HostFailures {
  private:
   MonitorFacts facts(const Host& host) const;
   void carry_out(const Host& host, HostMonitor::Ask ask);
+  void wake_another(const Host& silent);
   void cut_power(Host& host);
   void explain_delay(Host& host, const MonitorFacts& facts);
   void say(Host& host, const Reason& why);
@@ -32,6 +39,7 @@ class HostFailures {
   TurnContext& context_;
   Pool& pool_;
   const PoolGuard& guard_;
+  Inhibitions& inhibitions_;
   Repairs& repairs_;
 };
 

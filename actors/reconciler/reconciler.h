@@ -79,7 +79,7 @@ class Reconciler {
   Hosts hosts_{context_, guard_, vms_, inspector_, migrations_};
   Discovery discovery_{context_, guard_, vms_, inspector_, migrations_};
   Repairs repairs_{context_, {guard_, commands_, inspector_, migrations_, hosts_, discovery_}};
-  HostFailures failures_{context_, guard_, repairs_};
+  HostFailures failures_{context_, guard_, inhibitions_, repairs_};
   Reboots reboots_{context_, guard_, inhibitions_, hosts_};
   TargetChecks checks_{context_, vms_};
   Recorder recorder_{context_};

@@ -35,13 +35,24 @@ bool comes_to(MountWatch& watch, const MountWatch::Lost& expected) {
   return false;
 }
 
-TEST_CASE_FIXTURE(Proc, "witnesses: only those count that the host reaches by the same interface") {
+TEST_CASE_FIXTURE(Proc, "witnesses: only real machines count, behind the same interface") {
   write("net/route",
         "Iface\tDestination\tGateway \tFlags\tRefCnt\tUse\tMetric\tMask\t\tMTU\tWindow\tIRTT\n"
         "br0\t00000000\t010200C0\t0003\t0\t0\t100\t00000000\t0\t0\t0\n"
         "br0\t000200C0\t00000000\t0001\t0\t0\t100\t00FFFFFF\t0\t0\t0\n"
         "eno2\t006433C6\t00000000\t0001\t0\t0\t0\t00FFFFFF\t0\t0\t0\n");
+  const auto neighbours = [&](const std::string& gateway) {
+    write("net/arp", "IP address  HW type  Flags  HW address  Mask  Device\n192.0.2.1  0x1  0x2  " +
+                         gateway +
+                         "  *  br0\n192.0.2.20  0x1  0x2  00:00:5e:00:53:02  *  br0\n"
+                         "198.51.100.9  0x1  0x2  00:00:5e:00:53:03  *  eno2\n");
+  };
   mount(std::string{kVms} + kBackup);
+  for (const char* vm_or_unknown : {"52:54:00:12:34:56", "00:00:00:00:00:00"}) {
+    neighbours(vm_or_unknown);
+    CHECK(witnesses_behind(settings(), "br0") == std::vector<Witness>{{"192.0.2.20", 2'049}});
+  }
+  neighbours("00:00:5e:00:53:01");
   CHECK(witnesses_behind(settings(), "br0") ==
         std::vector<Witness>{{"192.0.2.1", 53}, {"192.0.2.20", 2'049}});
   CHECK(witnesses_behind(settings(), "eno2") == std::vector<Witness>{{"198.51.100.9", 2'049}});

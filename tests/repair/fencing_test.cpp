@@ -90,6 +90,62 @@ TEST_CASE("fencing: a switch reboots, and its ports return one by one: no host l
       }
 }
 
+// The controller and the gateway are on another switch than the hosts.
+TEST_CASE("fencing: only the switch of the hosts reboots: no host loses its power") {
+  for (const bool has_spare : {false, true})
+    for (const Duration outage : {Duration{100s}, Duration{4min}, Duration{9min}})
+      for (const Duration last_port : {Duration{10s}, Duration{130s}}) {
+        INFO("spare ", has_spare, ", ", outage.count(), " ms, then ", last_port.count(), " ms");
+        Scenario scenario = rack({1, 3}, OnFailure::fence);
+        scenario.settings.power.failover_hosts = has_spare ? 1 : 0;
+        ServerPool pool{scenario};
+        pool.wait(5min);
+        REQUIRE((state_of(pool, "off0") == HostState::awake) == has_spare);
+        const std::string before = pool.places();
+        for (const char* host : {"on0", "off0", "off1", "off2"})
+          pool.cut_off(host);
+        pool.wait(outage);
+        for (const char* host : {"off0", "off1", "off2"})
+          pool.reconnect(host);
+        pool.wait(last_port);
+        REQUIRE(state_of(pool, "on0") == HostState::unreachable);
+        pool.reconnect("on0");
+        pool.wait(10min);
+        check_unharmed(pool, before);
+      }
+}
+
+TEST_CASE("fencing: the only awake host hangs: nemuri wakes another one, and then fences") {
+  ServerPool pool{rack({1, 4}, OnFailure::fence)};
+  CHECK(pool.status().warnings.empty());
+  pool.fail(FaultKind::host_crash, "on0");
+  pool.wait(8min);
+  CHECK(pool.said[ReasonCode::host_fenced] == 0);
+  CHECK(state_of(pool, "off0") == HostState::awake);
+  CHECK(state_of(pool, "off1") == HostState::asleep);
+  pool.wait(1min);
+  CHECK(pool.said[ReasonCode::host_fenced] == 1);
+  check_restarted_elsewhere(pool, 0);
+}
+
+TEST_CASE("fencing: the BMC is read just after a power failure: it keeps its proof") {
+  ServerPool pool{rack({3, 2}, OnFailure::restart)};
+  pool.fail(FaultKind::host_dead, "on1");
+  pool.wait(500ms);
+  REQUIRE(pool.pool().hosts.at({"on1"}).actor.answers());
+  pool.run.controller().command(actors::input::PowerDone{{"on1"}, actors::ports::Power::off, {}});
+  check_restarted_elsewhere(pool, 1);
+}
+
+TEST_CASE("fencing: the tail says why a host that hangs in its maintenance keeps its power") {
+  ServerPool pool{rack({3, 2}, OnFailure::fence)};
+  REQUIRE(pool.run.command(actors::api::Maintenance{{}, {{"on1"}}}).ok());
+  pool.fail(FaultKind::host_crash, "on1");
+  pool.wait(10min);
+  CHECK(pool.said[ReasonCode::host_fenced] == 0);
+  CHECK(pool.tail.find("its power stays on: it is in maintenance") != std::string::npos);
+}
+
 TEST_CASE("fencing: a host that stays silent after a network partition is fenced in the end") {
   ServerPool pool{rack({3, 2}, OnFailure::fence)};
   for (const char* host : {"on0", "on1", "on2"})

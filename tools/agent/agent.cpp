@@ -10,7 +10,6 @@
 #include "tools/agent/host_facts.h"
 #include "tools/agent/incoming.h"
 #include "tools/agent/membership.h"
-#include "tools/agent/witnesses.h"
 
 namespace tools::agent {
 
@@ -143,7 +142,6 @@ actors::ports::HostFacts Agent::facts() const {
   auto facts = read_host_facts(settings_);
   facts.machine = machine_;
   facts.services = services_;
-  facts.witnesses = find_witnesses(settings_);
   if (!lost_mounts_.empty()) facts.lost_mounts = lost_mounts_;
   facts.can_suspend = can_suspend(settings_);
   facts.migration_tls = has_migration_certificates();

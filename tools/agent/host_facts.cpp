@@ -27,6 +27,7 @@
 #include "drivers/xml/node_text.h"
 #include "reactor/resolver.h"
 #include "tools/agent/files.h"
+#include "tools/agent/witnesses.h"
 
 namespace tools::agent {
 
@@ -255,6 +256,8 @@ HostFacts read_host_facts(const AgentSettings& settings) {
   if (const auto interface = interface_of(
           settings.migration_address.empty() ? settings.address : settings.migration_address))
     facts.link_mbit = link_mbit(settings.sys, *interface);
+  if (const auto interface = interface_of(settings.address))
+    facts.witnesses = witnesses_behind(settings, *interface);
   facts.addresses = drivers::os::source_addresses();
   facts.clock = clock_state();
   facts.duties = other_duties(settings);

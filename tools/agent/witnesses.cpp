@@ -6,7 +6,6 @@
 #include <bit>
 #include <sstream>
 
-#include "drivers/os/addresses.h"
 #include "tools/agent/files.h"
 #include "tools/agent/mounts.h"
 
@@ -40,10 +39,10 @@ std::vector<Route> read_routes(const AgentSettings& settings) {
   return out;
 }
 
-/// The interface that Linux chooses for this address. Empty: there is no route, or it is not IPv4.
-std::string interface_to(const std::vector<Route>& routes, const std::string& address) {
+/// The route that Linux chooses for this address. Null: there is none, or it is not IPv4.
+const Route* route_to(const std::vector<Route>& routes, const std::string& address) {
   in_addr to{};
-  if (inet_pton(AF_INET, address.c_str(), &to) != 1) return {};
+  if (inet_pton(AF_INET, address.c_str(), &to) != 1) return nullptr;
   const auto rank = [](const Route& route) {
     return std::pair{std::popcount(route.mask), -route.metric};
   };
@@ -51,7 +50,19 @@ std::string interface_to(const std::vector<Route>& routes, const std::string& ad
   for (const Route& route : routes)
     if ((to.s_addr & route.mask) == route.destination && (!best || rank(route) > rank(*best)))
       best = &route;
-  return best ? best->interface : std::string{};
+  return best;
+}
+
+/// True if the ARP table has this neighbour, and its MAC address is not one that libvirt gives out.
+/// A router or storage server in a VM may run beside the controller, and answer without any cable.
+bool is_real_machine(const AgentSettings& settings, const std::string& neighbour) {
+  std::istringstream table{read_file(settings.proc + "/net/arp").value_or("")};
+  for (std::string line; std::getline(table, line);) {
+    std::string address, type, flags, mac;
+    std::istringstream{line} >> address >> type >> flags >> mac;
+    if (address == neighbour && mac != "00:00:00:00:00:00") return !mac.starts_with("52:54:00:");
+  }
+  return false;
 }
 
 std::string address_text(std::uint32_t address) {
@@ -65,8 +76,12 @@ std::vector<Witness> witnesses_behind(const AgentSettings& settings, const std::
   const std::vector<Route> routes = read_routes(settings);
   std::vector<Witness> out;
   const auto add = [&](const Witness& witness) {
+    const Route* route = route_to(routes, witness.address);
+    if (!route || route->interface != interface) return;
+    const std::string next_hop =
+        route->gateway != 0 ? address_text(route->gateway) : witness.address;
     const bool is_new = std::ranges::count(out, witness) == 0;
-    if (is_new && out.size() < Witness::kMax && interface_to(routes, witness.address) == interface)
+    if (is_new && out.size() < Witness::kMax && is_real_machine(settings, next_hop))
       out.push_back(witness);
   };
   for (const Route& route : routes)
@@ -74,12 +89,6 @@ std::vector<Witness> witnesses_behind(const AgentSettings& settings, const std::
   for (const Mount& mount : all_mounts(settings))
     if (mount.type == "nfs" || mount.type == "nfs4") add({mount.option("addr"), kNfsPort});
   return out;
-}
-
-std::vector<Witness> find_witnesses(const AgentSettings& settings) {
-  for (const auto& own : drivers::os::own_addresses())
-    if (own.address == settings.address) return witnesses_behind(settings, own.interface);
-  return {};
 }
 
 }  // namespace tools::agent

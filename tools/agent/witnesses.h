@@ -7,11 +7,8 @@
 namespace tools::agent {
 
 /// The default gateway and the NFS servers that the host reaches through this interface. A server
-/// on another network would still answer when this network is down.
+/// on another network would still answer when this network is down. VMs are left out.
 std::vector<actors::ports::Witness> witnesses_behind(const AgentSettings& settings,
                                                      const std::string& interface);
-
-/// The witnesses behind the interface that has the host's address. None if that address is a name.
-std::vector<actors::ports::Witness> find_witnesses(const AgentSettings& settings);
 
 }  // namespace tools::agent

@@ -33,7 +33,7 @@ void FenceChecker::look() {
       ++missing_with_vms;
     }
   }
-  if (heard >= 2 || network.gateway_answers()) witnessed_ = now;
+  if (heard >= 2 || (heard == 1 && network.gateway_answers())) witnessed_ = now;
   if (missing_with_vms < 2)
     partition_since_.reset();
   else if (!partition_since_)
