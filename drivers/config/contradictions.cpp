@@ -200,6 +200,17 @@ void drop_unclear_price(const Reader& reader, Loaded& loaded) {
   price.clear();
 }
 
+// A wrong indent or a stray quote joins lines into one pattern, which then protects no VM.
+void warn_of_excludes(const Reader& reader, Loaded& loaded) {
+  for (const std::string& pattern : loaded.settings.excluded) {
+    const auto has = [&](const char* mark) { return pattern.find(mark) != pattern.npos; };
+    if (std::ranges::any_of(std::array{" - ", ": ", "\u201c", "\u2018"}, has))
+      loaded.warnings.push_back(reader.warning(
+          "exclude", "'" + pattern + "' counts as one name; check its indent and its quotes, or " +
+                         "write ? for such a character"));
+  }
+}
+
 void check_energy(const Reader& reader, Loaded& loaded) {
   warn_of_watts(reader, "energy.", loaded.drivers.energy.watts, loaded.warnings);
   for (const actors::HostConfig& host : loaded.settings.hosts)
@@ -218,6 +229,7 @@ void check_together(Reader& reader, Loaded& loaded) {
       apply(reader, rule, table);
   check_methods(reader, loaded);
   check_energy(reader, loaded);
+  warn_of_excludes(reader, loaded);
   if (!reader.faulty("hosts"))
     reader.check_hosts("power.never_sleep", loaded.settings.power.never_sleep,
                        loaded.settings.hosts);

@@ -29,7 +29,7 @@ setting needs that. `nemuri run --check` exits with 2 if it finds any of these:
 | a line that nemuri cannot read, an unknown or repeated key, or settings that contradict each other | It uses nothing of the file, and goes on with the last settings that had no faults. If there are none, it does not start. |
 | a password file of a host's wake method that it cannot use | It runs, and keeps that host awake. |
 | another password file or a program that it cannot use | It runs, and reports the error when it needs them. |
-| an idle power above the full power, an unclear price, or a damaged file of a host that has joined | It runs, and logs a warning. |
+| an idle power above the full power, an unclear price, a pattern of `exclude` that looks like several lines, or a damaged file of a host that has joined | It runs, and logs a warning. |
 
 Commands such as `nemuri pool dry-run on` change only their own values in the file. Then they restart
 the controller, and check that it uses the new file. If systemd does not run the controller, restart

@@ -135,6 +135,9 @@ TEST_CASE("yaml: the controller of a file with a second document can still be fo
 TEST_CASE("warnings: a harmless mistake is named, and the settings count") {
   const auto warnings = [](const std::string& text) { return to_text(loaded(text).warnings, "f"); };
   CHECK(warnings(kOneHost + "energy: {idle: 280W, full: 510W, price: 1450 IDR}") == "");
+  CHECK(warnings(kOneHost + "exclude: [Windows 11]") == "");
+  CHECK(warnings(kOneHost + "exclude:\n  - router\n   - db1\n")
+            .find("'router - db1' counts as one") != std::string::npos);
   CHECK(warnings(kOneHost + "energy: {idle: 280W}") ==
         "f:2:10: energy.idle: the idle power of 280W is above the full power of 250W, so the "
         "estimates of energy are wrong; write both `idle` and `full`");

@@ -208,7 +208,8 @@ int set_dry_run(const std::string& config, bool on) {
     return fail("pool dry-run", "type this on the leader; " + standby.value().why);
   const auto written =
       change_settings(config, text.value(), "", {{"dry_run", on ? "true" : "false"}});
-  if (!written.ok()) return fail("pool dry-run", written.error().detail);
+  const char* stop = on ? "; `nemuri pool pause` stops the pool without this file" : "";
+  if (!written.ok()) return fail("pool dry-run", written.error().detail + stop);
   if (known.drivers.redis.listen.find(',') != std::string::npos)
     std::puts(
         "The standby needs this change, too: repeat `nemuri standby add ADDRESS | ssh ADDRESS "
