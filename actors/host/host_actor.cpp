@@ -94,6 +94,13 @@ bool HostActor::was_stopped() const {
          !is_other_machine(*info_, record_.machine());
 }
 
+// The power machine needs this to tell a host that was switched off from one that sleeps.
+void HostActor::tell_last_power(const HostContext& context) {
+  if (state() != unreachable) return;
+  if (was_stopped()) note_power(LastPower::switched_off);
+  tell(context, Recorded{record_.last_power()});
+}
+
 // A long record is written less often. Otherwise a host with thousands of definitions could flood
 // Redis and the journal.
 void HostActor::save(const HostContext& context, SavedCopies copies) {
@@ -112,9 +119,9 @@ Instant HostActor::reconcile(const HostContext& context, const HostLoad& load,
   if (context.now >= profile_.next_cycle_at.value_or(kNever)) update_profile(context);
   if (info_wanted_ && context.now >= read_info_at_) read_info(context);
   if (in_maintenance() && state() == faulty)
-    tell(context, Released{});  // no wake during the repair
-  if (state() == unreachable && was_stopped()) note_power(LastPower::switched_off);
-  if (state() == unreachable) tell(context, Recorded{record_.last_power()});
+    tell(context, Released{});                    // no wake during the repair
+  if (demand.stays_off) tell(context, Needed{});  // first, because each event can begin a wake
+  tell_last_power(context);
   if (state() != awake || !connected() || !power_.is_connected())
     tell(context, Connected{connected()});
   if (has_fresh_sample(context, load)) tell(context, Sampled{load.sampled_at()});
@@ -277,6 +284,7 @@ void HostActor::wake_failed(const HostContext& context, std::int64_t attempt, st
 // An unknown power state causes a wake, and a dry run wakes no host.
 void HostActor::power_read(const HostContext& context, std::optional<ports::Power> power) {
   judge_reading(context, power);
+  tell_last_power(context);  // the reading may have been asked for while the host answered
   if (state() == unreachable && power == ports::Power::off && record_.doubts_bmc()) power.reset();
   if (power || !context.settings.dry_run) tell(context, PowerRead{power});
 }

@@ -216,6 +216,7 @@ class HostActor {
   void changed(const HostContext& context, const HostChanged& change, Duration took);
   HostRecord& edit_record();
   void note_power(LastPower power);
+  void tell_last_power(const HostContext& context);
   /// True if the last report says that a person stopped the agent or shut the host down.
   bool was_stopped() const;
 
