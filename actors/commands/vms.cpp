@@ -5,6 +5,7 @@
 #include "actors/policy/filters.h"
 #include "actors/pool/blockers.h"
 #include "actors/pool/inhibited.h"
+#include "actors/pool/reachability.h"
 #include "actors/pool/start_checks.h"
 #include "actors/pool/vm_lookup.h"
 
@@ -208,10 +209,13 @@ Decision accept(const Context& context, const api::Create& request,
 Decision accept(const Context& context, const api::Start& request) {
   const Pool& pool = context.pool;
   const auto runs = find_vm(running_vms(pool), request.name);
-  if (runs.ok())
-    return refusal("a VM '" + request.name + "' runs or migrates on " +
-                   pool.vms.at(runs.value()).actor.host().text +
+  if (runs.ok()) {
+    const Vm& vm = pool.vms.at(runs.value());
+    if (const std::string why = why_out_of_reach(context.now, pool, vm); !why.empty())
+      return refusal("'" + request.name + "' " + why);
+    return refusal("a VM '" + request.name + "' runs or migrates on " + vm.actor.host().text +
                    see_explanation(pool, runs.value()));
+  }
   if (runs.error().code != Errc::vanished) return runs.error();
   const auto found = find_inactive(pool, request.name);
   if (!found.ok()) return found.error();

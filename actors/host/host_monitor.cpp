@@ -12,6 +12,7 @@ constexpr Duration kLookAgain{1'000};
 constexpr Duration kReadPowerEvery{5'000};
 constexpr Duration kTryAgain{15'000};  // longer than a ping, and than the next reading of the BMC
 constexpr Duration kWakeAnotherAfter{30'000};  // longer than a restart of libvirtd and the agent
+constexpr Duration kTogether{5'000};           // hosts do not send their samples at the same moment
 constexpr Duration kPingInSilence{5'000}, kPingAtRest{300'000};  // of the witnesses
 /// A witness keeps its vote if one ping is lost.
 constexpr Duration kVoteLasts = 2 * kPingInSilence + ports::kWitnessTimeout;
@@ -21,6 +22,8 @@ constexpr std::int64_t kMaxPowerOffs = 3, kMaxFailovers = 3;
 
 std::vector<HostMonitor::Ask> HostMonitor::on(reactor::Instant now, const MonitorFacts& facts) {
   std::vector<Ask> out;
+  const bool was_lost = std::exchange(is_lost_, facts.is_unreachable && facts.was_heard);
+  if (is_lost_ && !was_lost) lost_at_ = now;
   if (facts.answers) repair_ended(now, false);
   if (!facts.is_away) silence_.reset();
   if (facts.is_away && !silence_) silence_ = Silence{.since = now};
@@ -77,9 +80,11 @@ bool HostMonitor::must_read_power(reactor::Instant now, const MonitorFacts& fact
   return true;
 }
 
-// A quorum also fails while another host boots, which is no sign of a partition.
+// A quorum also fails while another host boots, which is no sign of a partition. Another host that
+// was lost together with this one is such a sign, even if it was back a moment later.
 void HostMonitor::follow_quorum(reactor::Instant now, const MonitorFacts& facts) {
   Silence& silence = *silence_;
+  silence.saw_partition |= facts.votes.last_loss >= lost_at_.value_or(silence.since) - kTogether;
   const bool witness_answers = witness_at_ >= silence.since && now - *witness_at_ <= kVoteLasts;
   if (facts.is_silent && facts.votes.is_quorum(witness_answers)) {
     if (!silence.quorum_since) silence.quorum_since = now;

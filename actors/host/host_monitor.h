@@ -14,6 +14,7 @@ struct Votes {
   std::int64_t missing = 0;      ///< they do not answer, and may be on
   bool is_one_lost = false;      ///< one of the missing hosts should answer: it does not just boot
   bool vms_are_missing = false;  ///< another host with VMs does not answer
+  std::optional<reactor::Instant> last_loss{};  ///< when one of them last became unreachable
 
   /// True if the controller is on the healthy side of the network. One host that answers has no
   /// vote, because it may be the controller's own. A witness alone is not enough, because it may
@@ -39,6 +40,7 @@ struct MonitorFacts {
   bool may_repair = false;
   bool may_act = false;         ///< the pool is neither paused nor held
   bool is_unreachable = false;  ///< that is the state of the host
+  bool was_heard = false;       ///< it has answered this controller
   bool in_maintenance = false;
   Votes votes{};
   Duration may_boot{};  ///< it may be booting, which takes so long
@@ -78,6 +80,10 @@ class HostMonitor {
   /// What forbids a power cut during the present silence, other than the usual wait. Empty:
   /// nothing.
   std::string_view why_not_fence(reactor::Instant now, const MonitorFacts& facts) const;
+  /// When the host last became unreachable after it had answered.
+  std::optional<reactor::Instant> lost_at() const { return lost_at_; }
+  /// What people were last told about the present silence.
+  std::optional<Reason> said() const { return silence_ ? silence_->said : std::nullopt; }
   /// True if a witness has answered one of the last regular pings.
   bool has_witness(reactor::Instant now) const;
 
@@ -85,6 +91,7 @@ class HostMonitor {
     archive("silence", self.silence_)("witness_at", self.witness_at_);
     archive("witnesses_pinged_at", self.witnesses_pinged_at_);
     archive("failovers", self.failovers_)("plan_again_at", self.plan_again_at_);
+    archive("lost_at", self.lost_at_)("is_lost", self.is_lost_);
   }
 
  private:
@@ -115,7 +122,8 @@ class HostMonitor {
   bool must_fence(reactor::Instant now, const MonitorFacts& facts) const;
 
   std::optional<Silence> silence_;
-  std::optional<reactor::Instant> witnesses_pinged_at_, witness_at_;
+  std::optional<reactor::Instant> witnesses_pinged_at_, witness_at_, lost_at_;
+  bool is_lost_ = false;
   std::int64_t failovers_ = 0;  ///< in a row
   std::optional<reactor::Instant> plan_again_at_;
 };

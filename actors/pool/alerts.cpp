@@ -282,7 +282,8 @@ void Alerts::take_migration(Instant now, const Change& change) {
 // A retry makes a faulty host `asleep`, `waking` or `unreachable`, so the alert continues.
 void Alerts::take_host(Instant now, const Change& change) {
   const ReasonCode code = change.reason.code;
-  if (code == host_fenced) raise(AlertKind::faulty, change, now, now);
+  if (code == host_fenced || (code == declared_dead && is_open(AlertKind::faulty, change.id)))
+    raise(AlertKind::faulty, change, now, now);
   if (code == host_not_ready) raise(AlertKind::not_ready, change, now, now);
   if (code == host_ready || code == host_tried_again)
     clear(AlertKind::not_ready, change.id, change.reason);
@@ -327,6 +328,12 @@ void Alerts::raise(AlertKind kind, const Change& change, Instant now, Instant fi
   found->alert.name = change.name;
   found->alert.host = change.kind == ActorKind::vm ? change.host : std::string{};
   found->alert.reason = change.reason;
+}
+
+bool Alerts::is_open(AlertKind kind, const std::string& id) const {
+  return std::ranges::any_of(open_, [&](const Open& one) {
+    return one.alert.kind == kind && one.alert.id == id && !one.over;
+  });
 }
 
 void Alerts::clear(AlertKind kind, const std::string& id, const Reason& why) {

@@ -71,6 +71,7 @@ class Alerts {
   void take_pool(reactor::Instant now, const AlertSettings& settings, const Change& change);
   void raise(AlertKind kind, const Change& change, reactor::Instant now, reactor::Instant first);
   void raise_if_it_lasts(AlertKind kind, const Reason& why, reactor::Instant now, Duration after);
+  bool is_open(AlertKind kind, const std::string& id) const;
   void clear(AlertKind kind, const std::string& id, const Reason& why);
 
   std::vector<Open> open_;  ///< oldest first; at most one of a kind for each VM, host or pool

@@ -1,5 +1,7 @@
 #include "actors/pool/quorum.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 
 #include "actors/pool/blockers.h"
@@ -34,15 +36,29 @@ std::string why_bmc_is_not_trusted(const Pool& pool, const Host& host) {
   if (actor.record().doubts_bmc())
     return "its BMC says that it is off, although it answers; check the BMC's address";
   const auto& identity = actor.bmc().identity();
-  if (!identity) return "its BMC has not answered yet; if this stays, check its address and login";
-  if (const Host* owner = other_owner(pool, host, *identity))
+  if (!identity && actor.answers())
+    return "its BMC has not answered yet; if this stays, check its address and login";
+  if (const Host* owner = identity ? other_owner(pool, host, *identity) : nullptr)
     return "its BMC's address leads to " + owner->name().text + "; correct that address";
   const std::string doubt =
       "its BMC does not report this host's UUID, so it may belong to another server; ";
   if (!actor.may_sleep() || host.limits.why_never_sleeps())
     return doubt + "only a wake test could prove it, and this host never sleeps";
-  return doubt + "check its address, empty the host, and type `nemuri power test " +
-         host.name().text + "`";
+  return doubt + fmt::format(
+                     "check its address; then empty the host with `nemuri maintenance {0}`, "
+                     "type `nemuri maintenance --end {0}`, and at once `nemuri power test "
+                     "{0}`, which can take half an hour",
+                     host.name().text);
+}
+
+/// Another host that blocks each restart, because nemuri cannot see whether it runs the VMs.
+const Host* lost_host_beside(const Pool& pool, const Host& host) {
+  for (const Host* other : pool.in_order()) {
+    const HostActor& actor = other->actor;
+    const bool is_lost = actor.state() == HostState::unreachable && !actor.connected();
+    if (other != &host && is_lost && !actor.in_maintenance() && !had_vms(*other)) return other;
+  }
+  return nullptr;
 }
 
 }  // namespace
@@ -65,6 +81,7 @@ Votes votes_on(const Pool& pool, const Host& host) {
     const bool is_missing = !other.actor.answers() && !is_known_off(other);
     out.answering += other.actor.answers();
     out.missing += is_missing;
+    out.last_loss = std::max(out.last_loss, other.monitor.lost_at());
     out.is_one_lost |=
         is_missing && (state == HostState::unreachable || state == HostState::faulty);
   }
@@ -99,8 +116,15 @@ std::string why_no_failover(const Pool& pool, const Host& host) {
 
 std::string why_not_covered(reactor::Instant now, const Pool& pool, const Host& host) {
   if (std::string why = why_no_failover(pool, host); !why.empty()) return why;
-  if (!host.actor.answers()) return {};
+  if (const auto said = host.monitor.said(); said && had_vms(host)) return to_text(*said);
+  const bool was_checked = host.actor.record().bmc_is_right().has_value();
+  if (!host.actor.answers()) return was_checked ? why_bmc_is_not_trusted(pool, host) : "";
   if (std::string why = why_bmc_is_not_trusted(pool, host); !why.empty()) return why;
+  if (const Host* lost = had_vms(host) ? lost_host_beside(pool, host) : nullptr)
+    return fmt::format(
+        "{0} does not answer, and could hide a copy of its VMs; repair {0}, or switch "
+        "it off and type `nemuri maintenance --no-wait {0}`",
+        lost->name().text);
   if (pool.settings.power.on_failure != OnFailure::fence) return {};
 
   const std::string hangs = "if it hangs, its power stays on, because ";

@@ -22,7 +22,8 @@ const Host* other_owner(const Pool& pool, const Host& host, const ports::BmcIden
 std::string why_no_failover(const Pool& pool, const Host& host);
 
 /// Why `host.on_failure` would not do all its work if this host failed now, and what to do about
-/// that. Empty: it would, or the host does not answer, so that nemuri cannot tell.
+/// that. Of a host that has failed, why its VMs have not started elsewhere. Empty: nothing is known
+/// to be in the way.
 std::string why_not_covered(reactor::Instant now, const Pool& pool, const Host& host);
 
 }  // namespace actors

@@ -22,4 +22,15 @@ std::string_view shown_state(reactor::Instant now, const Pool& pool, const Vm& v
                                                               : name_of(reachability);
 }
 
+std::string why_out_of_reach(reactor::Instant now, const Pool& pool, const Vm& vm) {
+  const std::string_view state = shown_state(now, pool, vm);
+  const std::string& host = vm.actor.host().text;
+  const std::string advice = "; to start it on another host, type `nemuri recover " + host + "`";
+  if (state == name_of(Reachability::stopped))
+    return "has stopped, because " + host + " is off" + advice;
+  if (state == name_of(Reachability::unreachable))
+    return "may still run on " + host + ", which does not answer" + advice;
+  return {};
+}
+
 }  // namespace actors

@@ -13,4 +13,7 @@ ports::Reachability reachability_on(reactor::Instant now, const Pool& pool, cons
 /// `stopped`.
 std::string_view shown_state(reactor::Instant now, const Pool& pool, const Vm& vm);
 
+/// What has happened to a VM on a failed host, and what to type. Empty: its host answers.
+std::string why_out_of_reach(reactor::Instant now, const Pool& pool, const Vm& vm);
+
 }  // namespace actors

@@ -60,6 +60,8 @@ MonitorFacts HostFailures::facts(const Host& host) const {
                    .fences = power.on_failure == OnFailure::fence,
                    .trusts_bmc = actor.record().trusts_bmc()};
   out.names_witness = out.fences && !witnesses_of(pool_, host).empty();
+  out.is_unreachable = actor.state() == HostState::unreachable;
+  out.was_heard = actor.power().heard_once();
   if (actor.connected() || pool_.settings.dry_run) return out;
   out.is_away = had_vms(host);
   out.leads = !guard_.why_not_leading();
@@ -71,7 +73,6 @@ MonitorFacts HostFailures::facts(const Host& host) const {
   out.is_dead = actor.record().is_dead();
   out.may_repair = guard_.synced() && !pool_.repair && !pauses(pool_);
   out.may_act = guard_.may_act();
-  out.is_unreachable = actor.state() == HostState::unreachable;
   out.in_maintenance = actor.in_maintenance();
   if (out.is_away && out.fences) out.votes = votes_on(pool_, host);
   if (!actor.power().heard_once()) out.may_boot = actor.profile().up_takes;

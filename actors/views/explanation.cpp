@@ -59,10 +59,10 @@ class Explainer {
       say("now", to_text(for_vm(pool_.migration_of(id)->reason(), vm.name, id)));
       return whole(vm.name, name_of(actor.state()), actor.since());
     }
-    if (const std::string_view state = shown_state(now_, pool_, vm);
-        state != name_of(actor.state())) {
-      say("now", "its host does not answer; see nemuri explain " + actor.host().text);
-      return whole(vm.name, state, pool_.hosts.at(actor.host()).actor.since());
+    if (const std::string why = why_out_of_reach(now_, pool_, vm); !why.empty()) {
+      say("now", why);
+      return whole(vm.name, shown_state(now_, pool_, vm),
+                   pool_.hosts.at(actor.host()).actor.since());
     }
     if (waits_for_memory(vm))
       say("paused", Reason{.code = ReasonCode::paused_for_memory, .about = actor.host().text});
@@ -165,6 +165,7 @@ class Explainer {
   }
 
   Why why_stays(const VmId& vm) const {
+    if (std::string why = why_out_of_reach(now_, pool_, pool_.vms.at(vm)); !why.empty()) return why;
     if (auto why = why_fixed(now_, pool_, vm)) return *std::move(why);
     if (const Inhibitor* one = keeps_in_place(pool_, vm, Motive::drain)) return one->reason();
     if (const HostView* to = cluster_.place(cluster_.vm(vm), Partners::follow))

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "actors/base/json_text.h"
+#include "actors/pool/quorum.h"
 #include "actors/pool/reachability.h"
 
 namespace actors {
@@ -164,6 +165,15 @@ void add_migrations(Text& text, const Controller& controller) {
   }
 }
 
+void add_cover(Text& text, reactor::Instant now, const Pool& pool) {
+  const auto is_uncovered = [&](const Host* host) {
+    return pool.settings.power.on_failure != OnFailure::alert &&
+           !why_not_covered(now, pool, *host).empty();
+  };
+  text.metric("nemuri_hosts_uncovered", "gauge", "Hosts for which host.on_failure cannot act.");
+  text.line("", std::to_string(std::ranges::count_if(pool.in_order(), is_uncovered)));
+}
+
 void add_alerts(Text& text, const Alerts& alerts) {
   text.metric("nemuri_alert", "gauge", "Always 1. One line for each alert that is open.");
   for (const Alert& alert : alerts.open())
@@ -190,6 +200,7 @@ std::string metrics_of(reactor::Instant now, const Controller& controller,
     text.line(label("state", state),
               std::to_string(std::ranges::count_if(pool.in_order(), is_in_state)));
   }
+  add_cover(text, now, pool);
   add_vms(text, now, pool);
   text.metric("nemuri_turns_total", "counter", "Rounds in which nemuri took decisions.");
   text.line("", std::to_string(turns.count));

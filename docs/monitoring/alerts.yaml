@@ -80,6 +80,12 @@ groups:
         annotations:
           summary: nemuri has the alert {{ $labels.alert }} about {{ $labels.name }}. `nemuri status` says what to do.
 
+      - alert: NemuriHostsUncovered
+        expr: nemuri_hosts_uncovered > 0
+        for: 30m
+        annotations:
+          summary: host.on_failure would not restart the VMs of each host. `nemuri status` names the hosts, and says what to do.
+
       - alert: NemuriVmsWaitForCpu
         expr: nemuri_host_cpu_wait_cores > 0.1 * nemuri_host_cpu_capacity_cores
         for: 15m

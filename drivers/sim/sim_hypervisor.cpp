@@ -276,10 +276,13 @@ void SimHypervisor::describe(const HostId& host, const VmId& vm, Done<Descriptio
     if (here && runs_here(here->state) && here->job)
       return Error{Errc::busy, "you or another program migrates it: it is left alone"};
     const Vm& it = world_.vms()[*known];
+    const bool is_left_alone = std::ranges::count(it.model.labels, actors::ports::kLeaveAlone) > 0;
     return Description{definition_of(vm),
                        it.snapshots,
                        defined,
-                       {{.disks = "none", .needs = requirements_of(vm, it.model)}}};
+                       {{.disks = "none",
+                         .tie = is_left_alone ? "has the label manage=no" : "",
+                         .needs = requirements_of(vm, it.model)}}};
   });
 }
 

@@ -47,6 +47,8 @@ struct WatchedPool : ServerPool {
     CHECK(status().vms.at(0).state == state);
     CHECK(status().vms.at(2).state == "running");
     CHECK(actors::explanation_of(now, run.reconciler(), "a").value().state == state);
+    const auto start = run.command(actors::api::Start{{}, "a"});
+    CHECK((!start.ok() && contains(start.error().detail, "`nemuri recover h1`")));
     CHECK(page()["hosts"][0]["v"][0][2] == state);
     CHECK(contains(metrics(), "nemuri_vms{state=\"" + state + "\"} 2\n"));
     CHECK(contains(metrics(), "nemuri_vms{state=\"running\"} 1\n"));
@@ -87,6 +89,7 @@ TEST_CASE("advice: a rack server dies") {
   pool.wait(1min);
   pool.recover_h1();
   pool.check_recovered();
+  CHECK(contains(pool.shown_alert(AlertKind::faulty, 0s), "if it returns"));
 }
 
 TEST_CASE("advice: a rack server has lost its power, and is switched on again") {

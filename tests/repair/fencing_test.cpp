@@ -69,7 +69,8 @@ void check_restarted_elsewhere(ServerPool& pool, std::size_t host) {
 
 TEST_CASE("fencing: a switch reboots, and its ports return one by one: no host loses its power") {
   for (const Size size : {Size{2, 3}, Size{3, 7}, Size{5, 1}})
-    for (const Duration outage : {Duration{45s}, Duration{150s}, Duration{11min}})
+    for (const Duration outage :
+         {Duration{8s}, Duration{20s}, Duration{45s}, Duration{150s}, Duration{11min}})
       for (const Duration last_port : {Duration{20s}, Duration{70s}, Duration{4min}}) {
         INFO(size.awake, " awake, ", outage.count(), " ms, then ", last_port.count(), " ms");
         ServerPool pool{rack(size, OnFailure::fence)};
@@ -137,6 +138,40 @@ TEST_CASE("fencing: the BMC is read just after a power failure: it keeps its pro
   check_restarted_elsewhere(pool, 1);
 }
 
+TEST_CASE("fencing: a host dies just when its BMC is checked: nemuri does not wake it") {
+  for (Duration at = 298s; at <= 303s; at += 500ms) {
+    ServerPool pool{rack({3, 2}, OnFailure::restart)};
+    pool.wait(at - 30s);
+    pool.fail(FaultKind::host_dead, "on1");
+    pool.wait(10s);
+    CHECK(state_of(pool, "on1") == HostState::switched_off);
+    pool.wait(80s);
+    CHECK(pool.said[ReasonCode::failover_begun] == 1);
+  }
+}
+
+TEST_CASE("fencing: a host dies while no controller runs: the next one does not wake it") {
+  ServerPool pool{rack({3, 2}, OnFailure::restart)};
+  pool.fail(FaultKind::host_dead, "on1");
+  pool.fault(FaultKind::controller_killed, "", 3min);
+  pool.wait(5s);
+  REQUIRE(state_of(pool, "on1") == HostState::asleep);
+  pool.wait(80s);
+  CHECK(pool.said[ReasonCode::failover_begun] == 1);
+}
+
+TEST_CASE("fencing: a lost empty host blocks restarts: status says so, and its advice helps") {
+  ServerPool pool{OnFailure::restart};
+  pool.fail(FaultKind::host_crash, "h2");
+  pool.wait(1min);
+  REQUIRE(is_uncovered(pool, "h1", "`nemuri maintenance --no-wait h2`"));
+  REQUIRE(pool.run.command(actors::api::Maintenance{{}, {{"h2"}}}).ok());
+  pool.wait(1min);
+  CHECK_FALSE(is_uncovered(pool, "h1", ""));
+  pool.fail(FaultKind::host_dead, "h1");
+  pool.wait_for(ReasonCode::failover_begun);
+}
+
 TEST_CASE("fencing: the tail says why a host that hangs in its maintenance keeps its power") {
   ServerPool pool{rack({3, 2}, OnFailure::fence)};
   REQUIRE(pool.run.command(actors::api::Maintenance{{}, {{"on1"}}}).ok());
@@ -144,6 +179,7 @@ TEST_CASE("fencing: the tail says why a host that hangs in its maintenance keeps
   pool.wait(10min);
   CHECK(pool.said[ReasonCode::host_fenced] == 0);
   CHECK(pool.tail.find("its power stays on: it is in maintenance") != std::string::npos);
+  CHECK(is_uncovered(pool, "on1", "it is in maintenance"));
 }
 
 TEST_CASE("fencing: a host that stays silent after a network partition is fenced in the end") {
