@@ -31,26 +31,29 @@ class Checker {
   explicit Checker(const std::string& server)
       : prefix_(server.ends_with("valkey-server") ? "valkey-check-" : "redis-check-") {}
 
-  bool is_damaged_base(const fs::path& file) const {
-    const auto verdict = complaint({prefix_ + "rdb", file});
-    return verdict && !is_of_another_server(file, *verdict);
+  /// Cuts off what follows the snapshot in a base file: redis-check-rdb ignores that, but the
+  /// server refuses it. False: the snapshot itself is damaged.
+  bool repair_base(const fs::path& file) const {
+    if (const auto verdict = complaint({prefix_ + "rdb", file}))
+      return is_of_another_server(file, *verdict);
+    return !check_aof(file, 'b', true);
   }
   bool is_damaged_increment(const fs::path& file) const {
-    return check_increment(file, false).has_value();
+    return check_aof(file, 'i', false).has_value();
   }
   /// Cuts the file after its last complete command or transaction.
   void cut_increment(const fs::path& file) const {
-    if (const auto failed = check_increment(file, true))
+    if (const auto failed = check_aof(file, 'i', true))
       log::error("{} cannot be repaired: {}", file.string(), *failed);
   }
 
  private:
   /// Names the file by a manifest of its own. Given the file itself, the tool of Redis 7.0 takes it
   /// for a manifest if any value begins with "file", as the name of a host may.
-  std::optional<std::string> check_increment(const fs::path& file, bool fix) const {
+  std::optional<std::string> check_aof(const fs::path& file, char type, bool fix) const {
     const fs::path manifest = file.parent_path() / "check.manifest";
-    const auto written =
-        os::write_private_file(manifest, "file " + file.filename().string() + " seq 1 type i\n");
+    const auto written = os::write_private_file(
+        manifest, fmt::format("file {} seq 1 type {}\n", file.filename().string(), type));
     if (!written.ok()) {
       log::warn("cannot check the files of Redis: {}", written.error().detail);
       return std::nullopt;
@@ -190,7 +193,7 @@ std::vector<Damage> repair_redis_data(const std::string& state_dir, const std::s
   if (is_forbidden(manifest->base) || std::ranges::any_of(manifest->increments, is_forbidden))
     return {};
   const Checker checker{server};
-  if (manifest->base.extension() == ".rdb" && checker.is_damaged_base(manifest->base))
+  if (manifest->base.extension() == ".rdb" && !checker.repair_base(manifest->base))
     return {set_data_aside(state_dir)};
   return cut_increments(state_dir, *manifest, checker);
 }

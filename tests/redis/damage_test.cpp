@@ -52,3 +52,14 @@ TEST_CASE("damage: Redis' own tool cuts an increment after its last complete tra
     CHECK(damage.at(0).text.find(lost) != std::string::npos);
   }
 }
+
+TEST_CASE("damage: zeros behind a whole snapshot are cut off, and nothing is lost") {
+  const TempFolder state;
+  std::filesystem::copy(NEMURI_SOURCE_DIR "/tests/cli/state_1.0.0/state", state.path,
+                        std::filesystem::copy_options::recursive);
+  const auto base = state.path / "redis/appendonlydir/appendonly.aof.2.base.rdb";
+  const auto size = file_size(base);
+  resize_file(base, size + 700);
+  CHECK(drivers::redis::repair_redis_data(state.path, drivers::redis::server_program()).empty());
+  CHECK(file_size(base) == size);
+}
