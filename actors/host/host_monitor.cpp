@@ -80,20 +80,24 @@ bool HostMonitor::must_read_power(reactor::Instant now, const MonitorFacts& fact
   return true;
 }
 
-// A quorum also fails while another host boots, which is no sign of a partition. Another host that
-// was lost together with this one is such a sign, even if it was back a moment later.
+bool HostMonitor::witness_answers(reactor::Instant now) const {
+  return witness_at_ >= silence_->since && now - *witness_at_ <= kVoteLasts;
+}
+
+// Hosts that nemuri itself wakes or puts to sleep do not break the wait. Otherwise a busy pool
+// might never finish it. Another host that was lost together with this one is a sign of a
+// partition, even if it was back a moment later.
 void HostMonitor::follow_quorum(reactor::Instant now, const MonitorFacts& facts) {
   Silence& silence = *silence_;
   silence.saw_partition |= facts.votes.last_loss >= lost_at_.value_or(silence.since) - kTogether;
-  const bool witness_answers = witness_at_ >= silence.since && now - *witness_at_ <= kVoteLasts;
-  if (facts.is_silent && facts.votes.is_quorum(witness_answers)) {
+  if (facts.is_silent && facts.votes.without_transit().is_quorum(witness_answers(now))) {
     if (!silence.quorum_since) silence.quorum_since = now;
     return;
   }
   silence.quorum_since.reset();
   if (now - silence.since <= kVoteLasts) return;  // the first pings and connections are under way
   const Votes& votes = facts.votes;
-  const bool is_isolated = votes.answering == 0 || (votes.answering == 1 && !witness_answers);
+  const bool is_isolated = votes.answering == 0 || (votes.answering == 1 && !witness_answers(now));
   silence.saw_partition |=
       !facts.leads || votes.vms_are_missing || votes.is_one_lost || is_isolated;
 }
@@ -133,16 +137,19 @@ void HostMonitor::repair_ended(reactor::Instant now, bool has_failed) {
 std::string_view HostMonitor::why_not_fence(reactor::Instant now, const MonitorFacts& facts) const {
   const Silence& silence = *silence_;
   if (facts.in_maintenance) return "it is in maintenance, so somebody may work on it";
+  if (silence.was_off)
+    return "its BMC has said \"off\" meanwhile, so it may be booting; if it hangs, switch it off";
   // After our first attempt, the host counts as stopped, too.
   if (facts.was_stopped && silence.power_offs == 0) return "somebody has begun to shut it down";
-  if (silence.was_off) return "it has been off meanwhile, so somebody may have switched it on";
   if (silence.power != ports::Power::on) return "its BMC does not say that it is on";
   if (silence.power_offs >= kMaxPowerOffs) return "its BMC has not obeyed; cut its power yourself";
   if (!silence.quorum_since)
     return "too few other hosts or witnesses answer, so the network may be the cause";
   if (!facts.may_act) return "the pool is paused or held; see nemuri status";
-  if (silence.saw_partition && now - *silence.quorum_since < kFenceAfterPartition + facts.may_boot)
+  if (silence.saw_partition && now - *silence.quorum_since < kFenceAfterPartition)
     return "the network may have failed, so nemuri waits five minutes for this host's port";
+  if (!facts.votes.is_quorum(witness_answers(now)))
+    return "too many other hosts boot or shut down just now";
   return {};
 }
 

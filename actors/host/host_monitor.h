@@ -2,6 +2,8 @@
 // (`host.on_failure`). The repair itself checks the proof again. Pure. Source: design.md §15.
 #pragma once
 
+#include <utility>
+
 #include "actors/base/reason.h"
 #include "actors/ports/host_wake.h"
 #include "actors/settings.h"
@@ -12,6 +14,7 @@ namespace actors {
 struct Votes {
   std::int64_t answering = 0;
   std::int64_t missing = 0;      ///< they do not answer, and may be on
+  std::int64_t in_transit = 0;   ///< of the missing hosts: nemuri wakes them, or puts them to sleep
   bool is_one_lost = false;      ///< one of the missing hosts should answer: it does not just boot
   bool vms_are_missing = false;  ///< another host with VMs does not answer
   std::optional<reactor::Instant> last_loss{};  ///< when one of them last became unreachable
@@ -22,6 +25,12 @@ struct Votes {
   bool is_quorum(bool witness_answers) const {
     const std::int64_t in_favour = answering - 1 + witness_answers;
     return !vms_are_missing && in_favour > missing;
+  }
+  /// The votes as they will probably be when the hosts in transit have arrived.
+  Votes without_transit() const {
+    Votes out = *this;
+    out.missing -= std::exchange(out.in_transit, 0);
+    return out;
   }
 };
 
@@ -118,6 +127,7 @@ class HostMonitor {
   bool must_ping_witnesses(reactor::Instant now, const MonitorFacts& facts);
   bool must_wake_another(reactor::Instant now, const MonitorFacts& facts);
   bool must_read_power(reactor::Instant now, const MonitorFacts& facts);
+  bool witness_answers(reactor::Instant now) const;
   void follow_quorum(reactor::Instant now, const MonitorFacts& facts);
   bool must_fence(reactor::Instant now, const MonitorFacts& facts) const;
 

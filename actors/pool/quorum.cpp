@@ -43,7 +43,10 @@ std::string why_bmc_is_not_trusted(const Pool& pool, const Host& host) {
   const std::string doubt =
       "its BMC does not report this host's UUID, so it may belong to another server; ";
   if (!actor.may_sleep() || host.limits.why_never_sleeps())
-    return doubt + "only a wake test could prove it, and this host never sleeps";
+    return doubt +
+           "only a wake test proves it, so let the host sleep once, or be ready to type `nemuri "
+           "recover " +
+           host.name().text + " --host-is-off`";
   return doubt + fmt::format(
                      "check its address; then empty the host with `nemuri maintenance {0}`, "
                      "type `nemuri maintenance --end {0}`, and at once `nemuri power test "
@@ -81,6 +84,7 @@ Votes votes_on(const Pool& pool, const Host& host) {
     const bool is_missing = !other.actor.answers() && !is_known_off(other);
     out.answering += other.actor.answers();
     out.missing += is_missing;
+    out.in_transit += is_missing && (state == HostState::waking || state == HostState::suspending);
     out.last_loss = std::max(out.last_loss, other.monitor.lost_at());
     out.is_one_lost |=
         is_missing && (state == HostState::unreachable || state == HostState::faulty);
@@ -130,11 +134,13 @@ std::string why_not_covered(reactor::Instant now, const Pool& pool, const Host& 
   const std::string hangs = "if it hangs, its power stays on, because ";
   if (const auto& identity = host.actor.bmc().identity(); identity && !identity->cuts_power)
     return hangs + "its power state is not read by `ipmi` or `redfish`";
-  Votes votes = votes_on(pool, host);
+  Votes votes = votes_on(pool, host).without_transit();
   votes.answering = std::max<std::int64_t>(votes.answering, 1);  // nemuri would wake a host
   if (votes.is_quorum(host.monitor.has_witness(now))) return {};
-  if (votes.vms_are_missing || votes.missing > 0)
-    return hangs + "too many other hosts do not answer, and may be on";
+  if (votes.vms_are_missing || votes.is_one_lost)
+    return hangs + "too many other hosts do not answer, and may be on; repair those first";
+  if (votes.missing > 0)
+    return hangs + "too many hosts sleep whose power state nemuri cannot read; give them a BMC";
   const std::string doubt = hangs + "nemuri could not tell that from a fault of its own network: ";
   if (witnesses_of(pool, host).empty())
     return doubt +

@@ -209,7 +209,8 @@ HostVerdict judge(const HostFacts& host, const RepairOptions& options) {
   if (host.power == Power::on && host.bmc_is_unproven)
     return is(Liveness::unclear,
               " is on, says a BMC that has not proved that it belongs to this host. If the host is "
-              "off, correct the BMC's address in conf.yaml. Otherwise switch the host off.");
+              "off, correct or remove the BMC's address in conf.yaml. Do not switch off a server "
+              "through this BMC before you have checked its address.");
   if (host.power == Power::on)
     return is(Liveness::unclear, " is on, says its BMC, so its VMs may still run. Switch it off.");
   if (host.sleeps && !options.host_is_off)

@@ -129,6 +129,17 @@ TEST_CASE("fencing: the only awake host hangs: nemuri wakes another one, and the
   check_restarted_elsewhere(pool, 0);
 }
 
+TEST_CASE("fencing: a host that nemuri wakes delays the power cut only until it answers") {
+  ServerPool pool{rack({2, 3}, OnFailure::fence)};
+  pool.fail(FaultKind::host_crash, "on1");
+  pool.wait(30s);
+  REQUIRE(pool.run.command(actors::api::Wake{{}, {{"off0"}}}).ok());
+  pool.wait_until([&] { return state_of(pool, "off0") == HostState::awake; });
+  CHECK(pool.said[ReasonCode::host_fenced] == 0);
+  pool.wait(15s);
+  CHECK(pool.said[ReasonCode::host_fenced] == 1);
+}
+
 TEST_CASE("fencing: the BMC is read just after a power failure: it keeps its proof") {
   ServerPool pool{rack({3, 2}, OnFailure::restart)};
   pool.fail(FaultKind::host_dead, "on1");

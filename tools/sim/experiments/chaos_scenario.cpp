@@ -229,6 +229,24 @@ void fail_hosts(Random random, Scenario& out) {
       fail_host(random, host, first + ms(random, 0, 30'000), out);
 }
 
+// Most other faults make a fence wait for five minutes. So this failure outlasts all the others.
+void fail_host_for_long(Random random, Scenario& out) {
+  constexpr Duration kLonger{480'000};
+  use_servers(random.branch(0), false, out);
+  out.settings.power.on_failure = actors::OnFailure::fence;
+  if (random.chance(300)) partition_network(random.branch(1), out);
+  const actors::HostId name = random.pick(out.vms).on;
+  HostModel& victim = *std::ranges::find(out.hosts, name, [](auto& one) { return one.plan.name; });
+  victim.plan.reads_power = true;
+  const Duration at = ms(random, 5'000, 60'000);
+  if (random.chance(500))
+    out.faults.push_back({FaultKind::host_crash, name, at, kCalm + kLonger});
+  else
+    cut_off(victim, at, kCalm + kLonger, out);
+  out.operator_until += kLonger;
+  out.length += kLonger;
+}
+
 // These guests write faster than some links carry. A plain precopy, as that of the paper or of a
 // VM's owner, would not end with them.
 void write_heavily(Random random, Scenario& out) {
@@ -354,11 +372,14 @@ Scenario chaos_scenario(ChaosSeed seed) {
   if (random.branch(17).chance(400) && operates) out.work_until = kCalm;
   if (seed.seed % 3 == 0 && operates) out.recover_until = kCalm;
   if (random.branch(14).chance(250) && operates) out.reboot_until = kCalm;
-  if (random.branch(15).chance(400) && operates) fail_hosts(random.branch(16), out);
-  if (out.settings.reclaim) use_balloons(random.branch(11), out);
-  if (std::max(out.recover_until, out.reboot_until) > Duration{} ||
-      out.settings.power.on_failure != actors::OnFailure::alert)
+  const bool hosts_fail = random.branch(15).chance(400) && operates;
+  if (std::max(out.recover_until, out.reboot_until) > Duration{} || hosts_fail)
     out.operator_until = kCalm;
+  if (hosts_fail && random.branch(18).chance(300))
+    fail_host_for_long(random.branch(16), out);
+  else if (hosts_fail)
+    fail_hosts(random.branch(16), out);
+  if (out.settings.reclaim) use_balloons(random.branch(11), out);
   if (seed.seed % 13 == 10 && seed.rate > 0) upgrade_qemu(random.branch(13), out);
   if (seed.seed % 8 == 7) mark_for_autostart(out);
   if (seed.seed % 16 == 15 && seed.rate > 0) cut_power(random.branch(10), out);
