@@ -77,6 +77,20 @@ class Operator(PoolTest):
         self.virsh("h2", "undefine", "vm0")
         self.replay()
 
+    def test_a_new_vm_on_an_awake_host_wakes_no_other(self):
+        self.run_pool()
+        self.settled()
+        file, mark = f"{self.lab.scratch}/new.xml", self.tail.mark()
+        definition = content_of(f"{self.lab.folder}/hosts/h1/run/vm0.xml")
+        with open(file, "w", encoding="utf-8") as out:
+            out.write(re.sub(r"<uuid>.*</uuid>", "", definition).replace("vm0", "new"))
+        for _ in range(5):
+            self.nemuri("create", "--on", "h1", file)
+            self.nemuri("stop", "--now", "new")
+            self.virsh("h1", "undefine", "new")
+            until(lambda: not self.controller.status()["shut_off"], 30, "nemuri forgets it")
+        self.assertEqual(self.tail.find(mark, actor="host", to="waking"), [])
+
     def failed_create_leaves_nothing(self, file):
         broken = content_of(file).replace("<kernel>", "<kernel>/missing").replace("<name>new", "<name>broken")
         with open(file, "w", encoding="utf-8") as out:
