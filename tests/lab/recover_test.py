@@ -193,6 +193,7 @@ class Recover(PoolTest):
         self.begin()
         self.wait(actor="host", name=other, to="awake")
         until(lambda: "being woken" not in self.plan_for(dead), 240, "nemuri no longer tries to wake it")
+        self.recover(dead, "--yes", code=1, says="has not proved that it belongs to this host")
         self.stays_in_the_status(dead, other)
         self.recover(dead, "--yes")
         self.boots_on(other)
@@ -206,8 +207,8 @@ class Recover(PoolTest):
     def stays_in_the_status(self, dead, other):
         """The first start fails."""
         hook = self.hook_on(other, '[ "$2" != prepare ]')
-        until(lambda: f"boot it on {other}" in self.plan_for(dead), 30, f"{other} answers again")
-        self.assertIn("FAILED", self.recover(dead, "--yes", code=1, says="is off, says its BMC"))
+        until(lambda: f"boot it on {other}" in self.plan_for(dead, "--host-is-off"), 30, f"{other} answers again")
+        self.assertIn("FAILED", self.recover(dead, "--host-is-off", "--yes", code=1, says="you say that it is off"))
         vm0, = [vm for vm in self.controller.status()["shut_off"] if vm["name"] == "vm0"]
         self.assertIn("nemuri recover vm0", vm0["why_not"])
         hook.write_text("#!/bin/sh\n")
@@ -251,8 +252,8 @@ class Recover(PoolTest):
     def is_connected(self, name):
         return any(host["name"] == name and host["libvirt"] == "connected" for host in self.controller.status()["hosts"])
 
-    def plan_for(self, name):
-        return subprocess.run(self.words(name, "--dry-run"), capture_output=True, text=True, timeout=60).stdout
+    def plan_for(self, *words):
+        return subprocess.run(self.words(*words, "--dry-run"), capture_output=True, text=True, timeout=60).stdout
 
 
 if __name__ == "__main__":
