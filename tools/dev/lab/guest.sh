@@ -49,7 +49,7 @@ lab_guest() {
 
 boot_guest() { # boot_guest HOST NAME
   rm -f "$(home_of "$1")/log/$2.console"
-  virsh_in "$1" create "/run/$2.xml" >/dev/null && wait_for_guest "$1" "$2"
+  in_turn virsh_in "$1" create "/run/$2.xml" >/dev/null && wait_for_guest "$1" "$2"
 }
 
 # An emulated boot takes 7 s, and a restore 1 s. So the cache keeps the memory of a guest without devices.
@@ -60,11 +60,17 @@ restore_guest() { # restore_guest HOST NAME
   virsh_in "$1" restore "$image"
 } >/dev/null
 
+# Runs a command that locks an image, one at a time. The client of GlusterFS can deadlock if two programs do that at once.
+in_turn() {
+  has_storage || { "$@"; return; }
+  (flock 9 && "$@" 9>&-) 9>"$LAB/images.lock"
+}
+
 # Makes an empty image, and prints its XML. A host that crashed may still have a lock on the old file.
 new_disk() {
   has_storage || return 0
   local image=$SHARED/$2.qcow2
-  in_host "$1" rm -f "$image" && in_host "$1" qemu-img create -q -f qcow2 "$image" 1G || return 1
+  in_host "$1" rm -f "$image" && in_turn in_host "$1" qemu-img create -q -f qcow2 "$image" 1G || return 1
   echo "<disk type='file' device='disk'><driver name='qemu' type='qcow2' cache='none'/>" \
     "<source file='$image'/><target dev='vda' bus='virtio'/></disk>"
 }
