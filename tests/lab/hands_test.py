@@ -326,7 +326,10 @@ class Ends(ByHand):
         until(lambda: self.seen() is None, 60, "nemuri knows no definition")
         self.virsh("h1", "define", f"{self.lab.folder}/hosts/h1/run/vm0.xml")
         until(lambda: (self.seen() or {}).get("start"), 60, "status says how to start it")
-        run(NEMURI, "start", "vm0", "--socket", self.controller.socket)
+        start = [NEMURI, "start", "vm0", "--socket", self.controller.socket]
+        self.assertIn("which libvirt does not list", run(*start, check=False).stdout)
+        self.lab("in", "h1", "rm", "/var/lib/libvirt/qemu/save/vm0.save")  # fails if nemuri has deleted it
+        run(*start)
         self.assertIn("booted", self.virsh("h1", "domstate", "--reason", "vm0"))
 
     # With --undefinesource, a migration removes the definition a moment after the VM has left, without an event.
