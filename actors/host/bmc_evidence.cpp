@@ -119,7 +119,8 @@ void HostActor::judge_reading(const HostContext& context, std::optional<ports::P
   bmc_.read_while_silent(context.now, power);
   if (!bmc_.says_off()) return;
   if (test_ == WakeTest::running && record_.bmc_is_right() == true) bmc_.note_off_in_wake_test();
-  // The BMC's address may have passed to another server since the last check.
+  // At the first "off", asks the BMC who it is. Its address may have passed to another server since
+  // the last check, and then the proof must end before anybody believes this reading.
   if (!said_off && state() == HostState::unreachable && record_.proven_bmc())
     context.out.ask(effect::IdentifyBmc{config_.name});
 }

@@ -13,9 +13,9 @@ bool names_machine(std::string_view bmc_uuid, std::string_view machine);
 
 class BmcEvidence {
  public:
-  /// A BMC that resets can say "off" for a moment.
+  /// How long a BMC must say "off" until nemuri believes it. A BMC that resets says so briefly.
   static constexpr std::chrono::seconds kSteadyOff{60};
-  /// After nemuri's own power cut, "off" is no surprise.
+  /// The same wait after nemuri's own power cut. It is shorter, because "off" is then expected.
   static constexpr std::chrono::seconds kSteadyAfterCut{10};
 
   /// Call this in each turn that concerns the host. True: the host answers, and it is time to

@@ -149,7 +149,8 @@ std::string IpmiDriver::address() const {
   return fmt::format("ipmi {} port {}", settings_.address, settings_.port);
 }
 
-// IPMI 2.0 §22.14.
+// Reads the server's UUID with Get System GUID (IPMI 2.0 §22.14). The result is empty if the BMC
+// lacks this optional command.
 void IpmiDriver::read_uuid(Done<std::string> done) {
   const auto get_system_guid = {0x06, 0x37};
   request(get_system_guid, Errc::unreachable, [this, done](const Result<Reply>& reply) {

@@ -23,7 +23,8 @@ class MountWatch {
   Lost look();
 
  private:
-  /// Empty: the mount works.
+  /// Returns why the last statfs() of this mount failed or still hangs; empty if it worked. Begins
+  /// the next one on a thread, because a dead NFS server blocks the call.
   std::string ask(const std::string& point);
 
   const AgentSettings settings_;

@@ -139,7 +139,8 @@ std::string Leader::answer(const std::string& request, bool may_act) {
   return requests_.answer(request, may_act);
 }
 
-// Redis confirms writes in their order, so an empty one confirms all before it.
+// Sends a command's answer only when Redis has saved what the command changed. Redis confirms
+// writes in their order, so one empty write confirms all before it.
 void Leader::confirm(std::string answer, std::function<void(const std::string&)> send) {
   if (!requests_.take_changed()) return loop_.post([=] { send(answer); });
   controller_.confirm([=](const auto& saved) {
