@@ -10,6 +10,7 @@
 #include <memory>
 #include <utility>
 
+#include "drivers/os/environment.h"
 #include "drivers/os/words.h"
 #include "reactor/fd.h"
 #include "reactor/invariant.h"
@@ -137,7 +138,10 @@ int Children::Run::spawn(const Command& command) {
   stdio[1].flags = stdio[2].flags = kOutput;
   stdio[1].data.stream = stream(&out_);
   stdio[2].data.stream = stream(&err_);
+  const std::vector<std::string> environment = child_environment();
+  std::vector<char*> variables = c_words(environment);
   uv_process_options_t options{};
+  options.env = variables.data();
   options.file = words.front();
   options.args = words.data();
   options.stdio = stdio.data();

@@ -4,7 +4,7 @@
 // memory, so nothing blocks if the program does not read it. We keep up to kMaxOutput of the
 // output and discard the rest, so that the program never blocks. At the deadline we kill the
 // program (SIGKILL), but not its children. If its children keep the output open, we wait for them
-// until the deadline.
+// until the deadline. The program gets a fixed locale (environment.h).
 #pragma once
 
 #include <cstddef>

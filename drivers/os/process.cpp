@@ -11,6 +11,7 @@
 #include <sstream>
 #include <utility>
 
+#include "drivers/os/environment.h"
 #include "drivers/os/words.h"
 
 namespace drivers::os {
@@ -85,7 +86,10 @@ int Process::start(const std::vector<std::string>& argv, const std::array<int, 3
     stdio[i + 1].flags = UV_INHERIT_FD;
     stdio[i + 1].data.fd = descriptors[i];
   }
+  const std::vector<std::string> environment = child_environment();
+  std::vector<char*> variables = c_words(environment);
   uv_process_options_t options{};
+  options.env = variables.data();
   options.file = words.front();
   options.args = words.data();
   options.flags = UV_PROCESS_DETACHED;

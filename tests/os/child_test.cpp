@@ -52,6 +52,18 @@ TEST_CASE("child: arguments with blanks and quotes: as they are, no shell") {
   CHECK(run({"printf", "%s|", "a b", "$HOME", "'\""}).out == "a b|$HOME|'\"|");
 }
 
+TEST_CASE("child: our locale is missing or foreign: it gets a plain one, and the other variables") {
+  const Argv variables{"LC_ALL", "LC_NUMERIC", "LANGUAGE", "NEMURI_TEST_KEPT"};
+  for (const std::string& name : variables)
+    setenv(name.c_str(), "xx_XX.UTF-8", 1);
+  const ChildResult result = run(
+      {"sh", "-c", "locale >/dev/null; echo ${LC_ALL%.UTF-8} ${LANGUAGE-no} $NEMURI_TEST_KEPT"});
+  for (const std::string& name : variables)
+    unsetenv(name.c_str());
+  CHECK(result.out == "C no xx_XX.UTF-8\n");
+  CHECK(result.err == "");
+}
+
 TEST_CASE("child: no such program: said so, not from inside the call") {
   const ChildResult result = run({"/nowhere/wake"});
   CHECK(result.exit_code == -1);
