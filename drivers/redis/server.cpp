@@ -95,14 +95,47 @@ Error cannot_open(const std::string& path) {
   return {Errc::refused, path + ": cannot open: " + std::strerror(errno)};
 }
 
-}  // namespace
-
 // Debian's redis-server would start a server that nobody uses. That package has only a link to a
 // program of redis-tools, so nemuri's package has its own link.
-std::string server_program() {
-  for (const char* program : {"redis-server", "valkey-server", "/usr/libexec/nemuri/redis-server"})
+constexpr const char *kRedis = "redis-server", *kValkey = "valkey-server",
+                     *kOwnLink = "/usr/libexec/nemuri/redis-server";
+
+std::string first_installed(std::initializer_list<const char*> programs) {
+  for (const char* program : programs)
     if (os::can_run(program)) return program;
-  return "redis-server";
+  return kRedis;
+}
+
+/// Returns the first bytes of the snapshot with which the append-only file begins. Empty: no server
+/// has written data here yet.
+std::string snapshot_header(const std::string& state_dir) {
+  constexpr std::size_t kBytes = 64;
+  std::error_code missing;
+  for (const auto& file :
+       std::filesystem::directory_iterator{state_dir + kFolder + "/appendonlydir", missing}) {
+    if (!file.path().string().ends_with(".base.rdb")) continue;
+    std::string header(kBytes, '\0');
+    std::ifstream{file.path(), std::ios::binary}.read(header.data(), kBytes);
+    return header;
+  }
+  return {};
+}
+
+}  // namespace
+
+std::string server_program() {
+  return first_installed({kRedis, kValkey, kOwnLink});
+}
+
+// The first field of a snapshot names its writer: "redis-ver" or "valkey-ver". Source:
+// rdbSaveInfoAuxFields() in src/rdb.c of both programs.
+std::string server_program(const std::string& state_dir) {
+  const std::string header = snapshot_header(state_dir);
+  if (header.find("valkey-ver") != std::string::npos)
+    return first_installed({kValkey, kRedis, kOwnLink});
+  if (header.find("redis-ver") != std::string::npos)
+    return first_installed({kRedis, kOwnLink, kValkey});
+  return server_program();
 }
 
 std::int64_t memory_limit(const RedisSettings& redis, std::size_t hosts) {
@@ -185,15 +218,16 @@ void Server::bring_up() {
 
 Result<Unit> Server::spawn(int lock) {
   adopted_ = false;
+  const std::string program =
+      settings_.program.empty() ? server_program(settings_.state_dir) : settings_.program;
   const auto check_began = std::chrono::steady_clock::now();
-  std::ranges::move(repair_redis_data(settings_.state_dir, settings_.program),
-                    std::back_inserter(damage_));
+  std::ranges::move(repair_redis_data(settings_.state_dir, program), std::back_inserter(damage_));
   // The check reads all data, as the server will. It must not use up the server's time to start.
   began_ += std::chrono::duration_cast<Duration>(std::chrono::steady_clock::now() - check_began);
   const std::string path = folder_ + "/redis.log";
   const Fd log{open(path.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600)};
   if (log.get() < 0) return cannot_open(path);
-  auto spawned = process_.spawn(command_line(settings_.program, folder_), log.get(), lock);
+  auto spawned = process_.spawn(command_line(program, folder_), log.get(), lock);
   if (spawned.ok()) return spawned;
   return Error{Errc::refused,
                spawned.error().detail +

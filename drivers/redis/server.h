@@ -28,12 +28,15 @@ namespace drivers::redis {
 
 /// redis-server or valkey-server from PATH, or else the link in nemuri's Debian package.
 std::string server_program();
+/// The same, but prefers the program that has written the data in this state folder. Redis from
+/// 7.4 on and Valkey from 9 on write files that the other one cannot read.
+std::string server_program(const std::string& state_dir);
 
 struct ServerSettings {
   std::string state_dir;  ///< mode 0700; locked by this controller (see Holder)
   std::string pool;
   std::string user = "nemuri-controller";
-  std::string program = server_program();
+  std::string program{};  ///< empty: server_program(state_dir), at each start of the server
   std::int64_t max_bytes = 2LL << 30;  ///< see memory_limit()
 };
 

@@ -109,6 +109,46 @@ TEST_CASE("own server: without redis-server, valkey-server is started and adopte
   stopped(loop, server);
 }
 
+TEST_CASE("own server: our locale is missing: the server gets one that exists") {
+  const State state;
+  Loop loop;
+  const TempFolder programs;
+  ServerSettings settings = state.settings();
+  settings.program = programs.file("redis-server");
+  // Redis 7.0 ignores a missing locale, but later releases exit.
+  std::ofstream{settings.program} << "#!/bin/sh\n[ -z \"$(locale 2>&1 >/dev/null)\" ] && exec "
+                                  << server_program() << " \"$@\"\n";
+  std::filesystem::permissions(settings.program, std::filesystem::perms::owner_all);
+  Server strict{loop, settings};
+  setenv("LC_ALL", "xx_XX.UTF-8", 1);
+  const auto endpoint = started(loop, strict);
+  unsetenv("LC_ALL");
+  REQUIRE(endpoint.ok());
+  stopped(loop, strict);
+}
+
+TEST_CASE("own server: Redis and Valkey are both installed: the one that wrote the data runs") {
+  const State state;
+  const TempFolder programs;
+  for (const char* name : {"redis-server", "valkey-server"})
+    std::filesystem::create_symlink("/bin/true", programs.file(name));
+  const std::string data = state.path() + "/redis/appendonlydir";
+  std::filesystem::create_directories(data);
+  const auto program_for = [&](const std::string& header) {
+    std::ofstream{data + "/appendonly.aof.3.base.rdb"} << header;
+    const std::string path = std::getenv("PATH");
+    setenv("PATH", programs.path.c_str(), 1);
+    std::string program = server_program(state.path());
+    setenv("PATH", path.c_str(), 1);
+    return program;
+  };
+  CHECK(program_for("REDIS0012\xfa\tredis-ver") == "redis-server");
+  CHECK(program_for("REDIS0011\xfa\nvalkey-ver") == "valkey-server");
+  CHECK(program_for("VALKEY080\xfa\nvalkey-ver") == "valkey-server");
+  std::filesystem::remove(programs.file("valkey-server"));
+  CHECK(program_for("REDIS0011\xfa\nvalkey-ver") == "redis-server");
+}
+
 TEST_CASE("own server: the one left over hangs: ended, a new one started") {
   const State state;
   const pid_t pid = server_of_a_killed_run(state.settings());

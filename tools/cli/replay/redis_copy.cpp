@@ -23,6 +23,7 @@ namespace {
 // $1 is the program, $2 the folder of the data. The first line of the output is "ready SOCKET", or
 // an error. The script ends with its input.
 constexpr const char* kCopyScript = R"(server=
+export LC_ALL=C # Redis exits if the locale is missing
 folder=$(mktemp -d --tmpdir nemuri-replay-XXXXXX) && cd "$folder" || exit
 trap '[ -z "$server" ] || kill -KILL $server; wait; rm -rf "$PWD"' EXIT
 trap exit PIPE TERM
@@ -46,10 +47,11 @@ bool become_owner(const struct stat& folder) {
 }
 
 // Runs in the child. It has its own session, so that Ctrl-C does not stop it from cleaning up.
-[[noreturn]] void run_copy_script(int line, const struct stat& folder, const std::string& data) {
+[[noreturn]] void run_copy_script(int line, const struct stat& folder, const std::string& state_dir,
+                                  const std::string& data) {
   for (const int standard : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO})
     dup2(line, standard);
-  const std::string program = drivers::redis::server_program();
+  const std::string program = drivers::redis::server_program(state_dir);
   if (setsid() >= 0 && chdir("/") == 0 && become_owner(folder))
     execl("/bin/sh", "sh", "-c", kCopyScript, "sh", program.c_str(), data.c_str(), nullptr);
   dprintf(STDERR_FILENO, "%s\n", std::strerror(errno));
@@ -83,7 +85,7 @@ reactor::Result<std::unique_ptr<RedisCopy>> RedisCopy::start(const std::string& 
   reactor::Fd ours{ends[0]}, theirs{ends[1]};
   const pid_t script = fork();
   if (script < 0) return no_copy(data, std::strerror(errno));
-  if (script == 0) run_copy_script(theirs.get(), folder, data);
+  if (script == 0) run_copy_script(theirs.get(), folder, state_dir, data);
   theirs = reactor::Fd{};
   std::unique_ptr<RedisCopy> copy{new RedisCopy{script, std::move(ours)}};
   const std::string said = first_line_from(copy->line_.get());

@@ -43,7 +43,8 @@ own=$(for address in {machines}; do [ -z "$(ip -o addr show to "$address")" ] ||
 [ "$(id -u)" = 0 ] || fail "run this script as root"
 R=${{NEMURI_ROOT:-}}
 bin=$R/usr/local/libexec/nemuri-redis state=$R/var/lib/nemuri-redis units=$R/etc/systemd/system
-server() {{ command -v redis-check-rdb || command -v valkey-check-rdb; }}
+# Keeps the program that has written the data, because Redis and Valkey may not read each other's.
+server() {{ {{ [ -x "$bin/redis-server" ] && readlink "$bin/redis-server"; }} || command -v redis-check-rdb || command -v valkey-check-rdb; }}
 server >/dev/null || ! command -v apt-get >/dev/null ||
   DEBIAN_FRONTEND=noninteractive apt-get install -y -q redis-tools </dev/null >/dev/null
 server >/dev/null || fail "install redis or valkey, but do not enable its service"
