@@ -2,6 +2,7 @@
 import glob
 import json
 import os
+import pathlib
 import shutil
 import signal
 import subprocess
@@ -80,6 +81,15 @@ class Replay(WithController):
         self.assertIn("is no journal", self.replay("--save", self.config).stderr)
         self.assertEqual([os.path.getsize(path) for path in (file, self.config)], sizes)
         self.assertEqual(glob.glob(f"{file}*"), [file])
+
+    def test_a_saved_journal_may_gain_empty_lines_and_the_line_ends_of_windows(self):
+        self.end(self.start())
+        file = pathlib.Path(self.folder, "saved.ndjson")
+        self.assertEqual(self.replay("--save", str(file)).returncode, 0)
+        before = self.replay("--file", str(file))
+        file.write_bytes(file.read_bytes().replace(b"\n", b"\r\n") + b"\r\n\n")
+        after = self.replay("--file", str(file))
+        self.assertEqual((after.returncode, after.stdout), (0, before.stdout), after.stderr)
 
     def test_a_controller_starts_during_a_replay_and_a_killed_replay_leaves_nothing(self):
         self.end(self.start())

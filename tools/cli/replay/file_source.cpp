@@ -120,9 +120,13 @@ class FileSource final : public JournalSource {
     return std::optional{std::move(out)};
   }
 
+  // Skips empty lines, which an editor may have added.
   void advance() {
-    ++number_;
-    if (!std::getline(in_, line_.emplace())) line_.reset();
+    while (std::getline(in_, line_.emplace())) {
+      ++number_;
+      if (line_->find_first_not_of(" \t\r") != std::string::npos) return;
+    }
+    line_.reset();
   }
 
   Error foreign_line(std::int64_t number) const {
