@@ -143,7 +143,7 @@ function(nemuri_library name folders)
 endfunction()
 
 nemuri_library(reactor reactor PkgConfig::UV Threads::Threads)
-set(ROOMS base api ports history inventory messages vm host migration repair pool energy policy reconciler controller)
+set(ROOMS base api ports memory history inventory messages vm host migration repair pool energy policy reconciler controller)
 list(TRANSFORM ROOMS PREPEND actors/)
 nemuri_library(actors "actors;${ROOMS}" reactor nlohmann_json::nlohmann_json with::fmt)
 nemuri_library(actors_agent actors/agent actors)

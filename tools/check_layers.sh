@@ -31,14 +31,15 @@ forbid actors/base '#include "actors/' 'the base knows no port and no actor' '"a
 forbid actors/ports '#include "actors/' 'ports know no actor' '"actors/(base|ports)/'
 forbid actors '#include "actors/[a-z0-9_]+/' 'the settings know no room' '^actors/[a-z]+/|"actors/(base|ports)/'
 room agent
+room memory
 room history
 room inventory
 room messages history inventory
 room vm
-room host history messages
-room migration inventory
+room host memory history messages
+room migration memory inventory
 room repair inventory messages
-below='history inventory messages vm host migration repair'
+below='memory history inventory messages vm host migration repair'
 room pool "$below"
 room policy "$below" pool
 room reconciler "$below" pool policy

@@ -168,7 +168,8 @@ Broker::Step Broker::begin_with_new_vm(Open& open) {
   open.inhibitor.memory = place.ok() ? vm.memory : Kib{};
   if (claim.kind != ClaimKind::start) return true;
   open.starts_on = host.value();
-  controller_.command(input::CreateAsked{vm.vm, host.value(), vm.name, vm.memory, true});
+  controller_.command(
+      input::CreateAsked{vm.vm, host.value(), vm.name, vm.memory, true, vm.binding});
   return true;
 }
 

@@ -78,11 +78,13 @@ Result<bool> has_stayed(const Change& change, const HostId& source) {
   return refusal("too late: the VM has arrived on " + change.host);
 }
 
-// The operator may just have repaired the host, so an earlier target check does not count.
+// The operator may just have repaired the host, so an earlier target check does not count. An
+// operator may also send a VM to a host from which it cannot return.
 Result<HostId> allowed_target(const Placement& placement) {
   const HostId& host = placement.target.name();
   const auto why = why_not_in_detail(placement);
-  if (!why || why->code == ReasonCode::target_rejected) return host;
+  if (!why || why->code == ReasonCode::target_rejected || why->code == ReasonCode::no_way_back)
+    return host;
   return refusal(host.text + ": " + text_after(host, *why));
 }
 
@@ -117,8 +119,10 @@ Result<HostId> host_for(const Pool& pool, const ports::VmRequirements& vm, const
   }
   if (auto unknown = unknown_host(pool, {wanted})) return *std::move(unknown);
   const Host& host = pool.hosts.at(wanted);
-  if (host.actor.info() && vm.memory > host.terms.admission.max.memory)
-    return refusal(wanted.text + " has too little memory for this VM, even without other VMs");
+  if (host.actor.info() && !fits_empty_host(host, vm))
+    return refusal(wanted.text + " has too little memory" +
+                   (vm.binding ? " of the kind that is needed" : "") +
+                   " for this VM, even without other VMs");
   return allowed_target(
       {.pool = pool, .target = host, .vm = vm.vm, .asker = Asker::planner, .new_vm = &vm});
 }
@@ -198,8 +202,9 @@ Decision accept(const Context& context, const api::Create& request,
   const auto host = host_for(context.pool, vm, request.to);
   if (!host.ok()) return host.error();
   if (context.pool.is_in_repair(vm.vm)) return refusal(to_text({ReasonCode::in_repair}));
-  Accepted out = until_line(input::CreateAsked{vm.vm, host.value(), vm.name, vm.memory}, vm.vm,
-                            host.value(), has_started);
+  Accepted out =
+      until_line(input::CreateAsked{vm.vm, host.value(), vm.name, vm.memory, false, vm.binding},
+                 vm.vm, host.value(), has_started);
   out.answer.messages = {host.value().text};
   return out;
 }
@@ -242,8 +247,12 @@ Decision accept(const Context& context, const api::Migrate& request) {
   if (!vm.ok()) return vm.error();
   const auto target = target_for(context, vm.value(), request.to);
   if (!target.ok()) return target.error();
-  return until_line(input::MoveAsked{vm.value(), target.value()}, vm.value(), target.value(),
-                    has_moved);
+  Accepted out = until_line(input::MoveAsked{vm.value(), target.value()}, vm.value(),
+                            target.value(), has_moved);
+  if (context.pool.is_one_way(context.pool.hosts.at(target.value()), vm.value()))
+    out.answer.messages = {
+        to_text({.code = ReasonCode::no_way_back, .about = target.value().text})};
+  return out;
 }
 
 Decision accept(const Context& context, const api::CancelMigration& request) {

@@ -35,7 +35,12 @@ AdmissionChanges Admission::on(reactor::Instant now, const AdmissionLimits& limi
 
 void Admission::take(const Measured& event, Context& context) {
   used_cpu_ = event.used ? std::optional{event.used->cpu} : std::nullopt;
-  if (event.used) used_memory_ = event.used->memory;
+  if (event.used) {
+    used_memory_ = event.used->memory;
+    bindings_.clear();
+    for (const ports::Binding* binding : event.bindings)
+      bindings_.push_back(*binding);
+  }
   vms_ = event.vms;
   awake_ = event.awake;
   usable_ = event.usable;
@@ -56,13 +61,15 @@ void Admission::take(const Asked& event, Context&) {
     return is_urgent(event.motive) && other.state == RequestState::queued &&
            !is_urgent(other.motive);
   };
-  requests_.insert(std::ranges::find_if(requests_, gives_way),
-                   {event.vm, event.need.cpu, {}, event.need.memory, event.motive, asked});
+  requests_.insert(
+      std::ranges::find_if(requests_, gives_way),
+      {event.vm, event.need.cpu, {}, event.need.memory, event.binding, event.motive, asked});
 }
 
 void Admission::take(const FoundComing& event, Context&) {
   std::erase_if(requests_, [&](const Request& request) { return request.vm == event.vm; });
-  requests_.push_back({event.vm, event.need.cpu, {}, event.need.memory, Motive::found, moving});
+  requests_.push_back(
+      {event.vm, event.need.cpu, {}, event.need.memory, event.binding, Motive::found, moving});
 }
 
 // A running migration continues. Ended gives its ticket back.
@@ -90,6 +97,7 @@ void Admission::take(const Ended& event, Context& context) {
   if (!request || request->state != moving) return;
   if (!event.arrived) return change(*request, closed, why(not_arrived), context);
   used_memory_ = used_memory_ + request->memory;  // until the next Measured, which includes it
+  if (request->binding) bindings_.push_back(*request->binding);
   ++vms_;
   change(*request, settling, why(arrived), context);
 }
@@ -130,8 +138,8 @@ void Admission::serve(Context& context) {
 }
 
 void Admission::answer(Request& request, Context& context) {
-  if (auto reason =
-          refusal(limits_for(request.motive, context.limits), {request.cpu, request.memory}))
+  if (auto reason = refusal(limits_for(request.motive, context.limits),
+                            {request.cpu, request.memory}, bindings_of(request.binding)))
     return change(request, closed, *std::move(reason), context);
   if (tickets_out() < context.limits.tickets) return grant(request, context);
   enqueue(request, context);
@@ -156,14 +164,16 @@ void Admission::enqueue(Request& request, Context& context) {
   change(request, RequestState::queued, std::move(reason), context);
 }
 
-std::optional<Reason> Admission::refusal(const AdmissionLimits& limits, const Load& need) const {
+std::optional<Reason> Admission::refusal(const AdmissionLimits& limits, const Load& need,
+                                         const Bindings& bindings) const {
   const auto reason = why_closed();
-  return reason ? reason : misfit(limits, need);
+  return reason ? reason : misfit(limits, need, bindings);
 }
 
 // An empty host takes any VM whose memory fits. Otherwise a VM that needs a host for itself would
 // fit nowhere.
-std::optional<Reason> Admission::misfit(const AdmissionLimits& limits, const Load& need) const {
+std::optional<Reason> Admission::misfit(const AdmissionLimits& limits, const Load& need,
+                                        const Bindings& bindings) const {
   const Load promise = promised();
   const Load& max = limits.max;
   const std::int64_t vms = vms_ + tickets_out();
@@ -172,10 +182,24 @@ std::optional<Reason> Admission::misfit(const AdmissionLimits& limits, const Loa
   if (vms > 0 && *used_cpu_ + promise.cpu + need.cpu > max.cpu)
     return why(cpu_does_not_fit,
                {used_cpu_->count, promise.cpu.count, need.cpu.count, max.cpu.count});
-  if (used_memory_ + promise.memory + need.memory > max.memory)
+  MemoryLedger ledger = limits.empty_ledger();
+  ledger.book(used_memory_);
+  for (const ports::Binding& binding : bindings_)
+    ledger.book({}, {&binding});
+  book_tickets(ledger);
+  if (!ledger.fits(need.memory))
     return why(memory_does_not_fit,
                {used_memory_.count, promise.memory.count, need.memory.count, max.memory.count});
-  return std::nullopt;
+  if (bindings.empty()) return std::nullopt;
+  auto reason = ledger.why_not_bound(need.memory, bindings);
+  if (reason) reason->about = host_.text;
+  return reason;
+}
+
+void Admission::book_tickets(MemoryLedger& ledger) const {
+  for (const Request& request : requests_)
+    if (request.state == granted || request.state == moving)
+      ledger.book(request.memory, bindings_of(request.binding));
 }
 
 // The memory of a settling VM is already in the host's use, and so is its measured CPU. Here only

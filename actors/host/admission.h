@@ -6,6 +6,7 @@
 #pragma once
 
 #include "actors/base/reason.h"
+#include "actors/memory/ledger.h"
 #include "actors/settings.h"
 
 namespace actors {
@@ -17,10 +18,14 @@ struct AdmissionLimits {
   Load max{};                         ///< CPU and memory for all VMs together
   std::optional<std::int64_t> vms{};  ///< at most so many VMs; none: any number
   Duration ticket_timeout{};          ///< time to start the migration; runs while the host is awake
+  std::optional<ports::MemoryLayout> layout{};
+
+  /// The ledger of this host without any VM.
+  MemoryLedger empty_ledger() const { return {max.memory, layout}; }
   static void fields(auto& archive, auto& self) {
     archive("tickets", self.tickets)("queue_limit", self.queue_limit);
     archive("max_cpu", self.max.cpu)("max_memory", self.max.memory)("vms", self.vms);
-    archive("ticket_timeout_ms", self.ticket_timeout);
+    archive("ticket_timeout_ms", self.ticket_timeout)("layout", self.layout);
   }
 };
 
@@ -42,15 +47,18 @@ struct Measured {
   bool awake = false;               ///< a ticket expires only while the host is awake
   bool usable = false;              ///< awake or may be woken: not unreachable, not faulty
   std::optional<Reason> refuses{};  ///< why the host accepts no VMs now; none: it does
+  Bindings bindings{};              ///< of the VMs in `used`
 };
 struct Asked {
   VmId vm;
   Load need;  ///< its average CPU, and its memory by Pool::memory_of()
   Motive motive = Motive::idle;
+  std::optional<ports::Binding> binding{};
 };
 struct FoundComing {  ///< the VM already migrates to this host; it has no ticket
   VmId vm;
   Load need;
+  std::optional<ports::Binding> binding{};
 };
 struct Withdrawn {  ///< the VM does not come, or has left again
   VmId vm;
@@ -93,18 +101,22 @@ class Admission {
                       const AdmissionEvent& event);
 
   /// Why a VM with this need does not fit now; none: it fits. Ignores tickets. For policies.
-  std::optional<Reason> misfit(const AdmissionLimits& limits, const Load& need) const;
+  std::optional<Reason> misfit(const AdmissionLimits& limits, const Load& need,
+                               const Bindings& bindings = {}) const;
   /// True if the host has as many VMs as it may have.
   bool is_taken(const AdmissionLimits& limits) const {
     return limits.vms && vms_ + tickets_out() >= *limits.vms;
   }
   /// Like misfit(), but first checks whether the host accepts any VM now.
-  std::optional<Reason> refusal(const AdmissionLimits& limits, const Load& need) const;
+  std::optional<Reason> refusal(const AdmissionLimits& limits, const Load& need,
+                                const Bindings& bindings = {}) const;
   /// When the next ticket expires; none: no ticket has a deadline now.
   std::optional<reactor::Instant> due() const;
   std::int64_t tickets_out() const;
   std::int64_t waiting() const { return count(RequestState::queued); }
   Load promised() const;
+  /// Books the memory of the VMs that have a ticket.
+  void book_tickets(MemoryLedger& ledger) const;
   /// What the VMs in the queue need.
   Load queued() const;
   std::optional<RequestState> state_of(const VmId& vm) const;
@@ -115,7 +127,7 @@ class Admission {
 
   static void fields(auto& archive, auto& self) {
     archive("host", self.host_)("used_cpu", self.used_cpu_)("used_memory", self.used_memory_);
-    archive("vms", self.vms_);
+    archive("vms", self.vms_)("bindings", self.bindings_);
     archive("awake", self.awake_)("usable", self.usable_)("refuses", self.refuses_);
     archive("requests", self.requests_);
   }
@@ -126,13 +138,14 @@ class Admission {
     Mcores cpu;       ///< CPU reserved for the VM
     Mcores measured;  ///< the part of it that used_cpu_ already contains
     Kib memory;
+    std::optional<ports::Binding> binding;
     Motive motive = Motive::idle;
     RequestState state = RequestState::asked;
     std::optional<reactor::Instant> expires_at{};  ///< set once the host is awake
     bool deferred = false;
     static void fields(auto& archive, auto& self) {
       archive("vm", self.vm)("cpu", self.cpu)("measured", self.measured)("memory", self.memory);
-      archive("motive", self.motive);
+      archive("binding", self.binding)("motive", self.motive);
       archive("state", self.state)("expires_at", self.expires_at)("deferred", self.deferred);
     }
   };
@@ -164,6 +177,7 @@ class Admission {
   HostId host_;
   std::optional<Mcores> used_cpu_;  ///< none: not known yet
   Kib used_memory_;
+  std::vector<ports::Binding> bindings_;  ///< of the VMs in `used_memory_`
   std::int64_t vms_ = 0;
   bool awake_ = false, usable_ = false;
   std::optional<Reason> refuses_;

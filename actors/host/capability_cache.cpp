@@ -55,10 +55,6 @@ bool CapabilityCache::learn(const ports::Inspection& inspection) {
   bool changed = std::exchange(last_, inspection.capabilities) != inspection.capabilities;
   for (const ports::CpuVerdict& verdict : inspection.fits)
     changed |= std::exchange(fits_[verdict.cpu], verdict) != verdict;
-  for (const ports::FreePages& pages : inspection.capabilities.huge_pages)
-    has_huge_pages_ |= pages.free > 0;
-  for (const ports::VmRequirements& vm : inspection.vms)
-    has_huge_pages_ |= !vm.page_sizes.empty();
   return changed;
 }
 

@@ -17,8 +17,6 @@ class CapabilityCache {
   const std::optional<ports::HostCapabilities>& last() const { return last_; }
   /// Null: the host was not asked about this CPU model.
   const ports::CpuVerdict* fit(const CpuId& cpu) const;
-  /// True if some inspection has shown free or used huge pages.
-  bool has_huge_pages() const { return has_huge_pages_; }
   /// True if the host has answered on this connection, or the wait for its answer has timed out.
   bool answered(reactor::Instant now) const { return last_ && now >= awaited_until_; }
 
@@ -41,7 +39,7 @@ class CapabilityCache {
   void keep_only(const std::set<CpuId>& cpus);
 
   static void fields(auto& archive, auto& self) {
-    archive("capabilities", self.last_)("fits", self.fits_)("has_huge_pages", self.has_huge_pages_);
+    archive("capabilities", self.last_)("fits", self.fits_);
     archive("open", self.open_)("send_at", self.send_at_)("refresh_at", self.refresh_at_);
     archive("awaited_until", self.awaited_until_);
   }
@@ -51,7 +49,6 @@ class CapabilityCache {
 
   std::optional<ports::HostCapabilities> last_;
   std::map<CpuId, ports::CpuVerdict> fits_;
-  bool has_huge_pages_ = false;
   std::optional<ports::InspectCall> open_;  ///< the questions that wait
   reactor::Instant send_at_{}, refresh_at_{}, awaited_until_{};
 };

@@ -243,9 +243,10 @@ struct CreateAsked {
   std::string name;
   Kib memory;
   bool by_client = false;  ///< as in StartAsked
+  std::optional<ports::Binding> binding{};
   static void fields(auto& archive, auto& self) {
     archive("vm", self.vm)("host", self.host)("name", self.name)("memory_kib", self.memory);
-    archive("by_client", self.by_client);
+    archive("by_client", self.by_client)("binding", self.binding);
   }
 };
 

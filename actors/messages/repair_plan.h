@@ -78,14 +78,15 @@ struct VmRepair {
   std::string why{};     ///< what nemuri has concluded
   bool refused = false;  ///< nemuri is not sure enough to repair the VM
   std::vector<FoundCopy> copies{};
-  std::vector<RepairStep> steps{};  ///< what nemuri would do
-  Kib memory{};                     ///< of the definition that a step uses
-  std::string disks_digest{};       ///< of the paths in that definition
+  std::vector<RepairStep> steps{};          ///< what nemuri would do
+  Kib memory{};                             ///< of the definition that a step uses
+  std::string disks_digest{};               ///< of the paths in that definition
+  std::optional<ports::Binding> binding{};  ///< of that definition
   bool boots() const { return std::ranges::any_of(steps, &RepairStep::boots); }
   static void fields(auto& archive, auto& self) {
     archive("id", self.id)("name", self.name)("why", self.why)("refused", self.refused);
     archive("copies", self.copies)("steps", self.steps)("memory_kib", self.memory);
-    archive("disks_digest", self.disks_digest);
+    archive("disks_digest", self.disks_digest)("binding", self.binding);
   }
 };
 

@@ -4,9 +4,11 @@
 
 #include <algorithm>
 #include <array>
+#include <map>
 #include <utility>
 
 #include "actors/base/text.h"
+#include "actors/memory/ledger.h"
 #include "actors/migration/resources.h"
 
 namespace actors::preflight {
@@ -27,7 +29,7 @@ constexpr std::int64_t kQemuRecovers = 3'000'000;      // first version with mig
 constexpr std::int64_t kLibvirtGivesDevice = 10'001'000, kQemuUsesDevice = 8'000'000;
 constexpr std::int64_t kStreamsWithPostcopy = 10'001'000;  // 7.2 accepts this pair, and may crash
 constexpr std::int64_t kMinor = 1'000;  // libvirt's version numbers: 8.5.0 is 8005000
-constexpr Kib kUsualHugePage{2'048};
+constexpr Kib kUsualHugePage{2'048}, kGiganticPage{1 << 20};
 constexpr reactor::Duration kClocksApart{1'000};
 
 bool precopy_is_safe(const Move& move) {
@@ -245,22 +247,20 @@ void guest_kind(const Move& move, Report& report) {
 }
 
 void cpu(const Move& move, Report& report) {
+  constexpr auto kFix = "give the VM the CPU model that `nemuri doctor` prints, and restart it";
   if (!move.cpu) return;
   const std::string& host = move.target.host.text;
-  if (!move.fit || move.fit->fit == CpuFit::unknown) {
+  if (move.fit && move.fit->fit == CpuFit::incompatible) {
+    report.add(no, Check::cpu, kFix, "its CPU does not fit {}: {}", host, in_quotes(move.fit->why));
+  } else if (is_one_way(move)) {
+    report.add(warning, Check::way_back, kFix,
+               "it uses exactly the CPU of {}, but {} has another one, so it could not return; "
+               "only `nemuri migrate` moves it there",
+               move.source.host.text, host);
+  } else if (!move.fit || move.fit->fit == CpuFit::unknown) {
     report.add(warning, Check::cpu, "see `virsh hypervisor-cpu-compare VM.xml` there",
                "it is not known whether its CPU fits {}{}{}", host, move.fit ? ": " : "",
                move.fit ? in_quotes(move.fit->why) : "");
-  } else if (move.fit->fit == CpuFit::incompatible) {
-    report.add(no, Check::cpu,
-               "give the VM a CPU model that all hosts have (`virsh hypervisor-cpu-baseline "
-               "ALL-DOMCAPABILITIES.xml`), and "
-               "restart it",
-               "its CPU does not fit {}: {}", host, in_quotes(move.fit->why));
-  } else if (move.cpu->of_host && move.fit->fit == CpuFit::superset) {
-    report.add(warning, Check::cpu, "use a named CPU model instead of host-passthrough",
-               "it uses exactly the CPU of {}, but {} has another one", move.source.host.text,
-               host);
   }
 }
 
@@ -281,14 +281,52 @@ void userfaultfd(const Move& move, Report& report) {
              "on {} only root may use userfaultfd, which postcopy needs", host);
 }
 
+Kib default_page_size(const HostSide& side) {
+  const auto& layout = layout_of(side.info);
+  return layout && layout->default_page_size > Kib{} ? layout->default_page_size : kUsualHugePage;
+}
+
+// A bare <hugepages/> takes each host's default size. QEMU migrates only between equal sizes.
+void default_pages(const Move& move, Report& report) {
+  const auto has_default = [](const ports::BoundMemory& part) { return part.page_size == Kib{}; };
+  if (!move.vm.binding || std::ranges::none_of(move.vm.binding->memory, has_default)) return;
+  const Kib here = default_page_size(move.source), there = default_page_size(move.target);
+  if (here != there && layout_of(move.source.info) && layout_of(move.target.info))
+    report.add(no, Check::memory_kind, "name the size in <hugepages>, and restart the VM",
+               "its huge pages have {} KiB, but on {} they would have {} KiB", here.count,
+               move.target.host.text, there.count);
+  else if (here >= kGiganticPage)
+    report.add(precopy, Check::memory_kind, text_of(BlockerKind::gigantic_pages).fix,
+               "huge pages of 1 GiB or more: no postcopy");
+}
+
+// Finds what the target lacks even without other VMs. Its admission counts those.
+void memory_budgets(const Move& move, Report& report) {
+  const auto& layout = layout_of(move.target.info);
+  if (!move.vm.binding || !layout) return;
+  const MemoryLedger empty{move.target.info->memory - layout->huge_pages(), layout};
+  auto why = empty.why_not_bound(ordinary_part(move.vm.memory, move.vm.binding),
+                                 bindings_of(move.vm.binding));
+  if (!why) return;
+  why->about = move.target.host.text;
+  report.add(no, Check::memory_kind,
+             "reserve more huge pages there, or change <hugepages> or <numatune> of the VM", "{}",
+             to_text(*why));
+}
+
+// Programs other than VMs can use huge pages, too. Only libvirt's count of free pages shows that.
 void huge_pages(const Move& move, Report& report) {
-  if (!move.target.capabilities) return;
+  if (!move.target.capabilities || !move.vm.binding) return;
+  std::map<Kib, Kib> by_page_size;
+  for (const ports::BoundMemory& part : move.vm.binding->memory)
+    if (part.page_size)
+      by_page_size[*part.page_size > Kib{} ? *part.page_size : default_page_size(move.target)] +=
+          part.size;
   const std::string& host = move.target.host.text;
-  for (const Kib& asked : move.vm.page_sizes) {
-    const Kib size = asked.count > 0 ? asked : kUsualHugePage;
+  for (const auto& [size, memory] : by_page_size) {
     const auto& there = move.target.capabilities->huge_pages;
     const auto pages = std::ranges::find(there, size, &ports::FreePages::size);
-    const std::int64_t wanted = move.vm.memory.count / size.count;
+    const std::int64_t wanted = memory.count / size.count;
     const auto fix = fmt::format("reserve {} pages there (vm.nr_hugepages)", wanted);
     if (pages == there.end())
       report.add(no, Check::memory_kind, fix, "{} has no huge pages of {} KiB", host, size.count);
@@ -308,7 +346,7 @@ void memory(const Move& move, Report& report) {
   if (total < move.vm.memory)
     report.add(no, Check::memory, "give the VM less memory, or the host more",
                "it needs {} MiB, but {} has {} MiB in all", need, to.host.text, total.count / 1024);
-  else if (to.capabilities->free < move.vm.memory)
+  else if (to.capabilities->free < ordinary_part(move.vm.memory, move.vm.binding))
     report.add(warning, Check::memory, "nothing to do if caches use the rest",
                "it needs {} MiB, but {} has {} MiB free", need, to.host.text,
                to.capabilities->free.count / 1024);
@@ -408,10 +446,10 @@ void agent(const Move& move, Report& report) {
                  side->host.text);
 }
 
-constexpr std::array kChecks{blockers,     resources, libvirt,    qemu,         equal_versions,
-                             lock_manager, emulation, guest_kind, cpu,          userfaultfd,
-                             huge_pages,   memory,    name,       half_started, saved_before,
-                             same_host,    address,   clock,      agent};
+constexpr std::array kChecks{
+    blockers,   resources,    libvirt,      qemu,          equal_versions, lock_manager, emulation,
+    guest_kind, cpu,          userfaultfd,  default_pages, memory_budgets, huge_pages,   memory,
+    name,       half_started, saved_before, same_host,     address,        clock,        agent};
 
 std::optional<Finding> first_finding(const Move& move, Severity min) {
   Report report{move, min};
@@ -441,10 +479,18 @@ std::optional<Finding> obstacle(const Move& move) {
   return first_finding(move, no);
 }
 
+bool is_one_way(const Move& move) {
+  if (!move.cpu || !move.cpu->of_host) return false;
+  if (move.fit && move.fit->fit != CpuFit::unknown) return move.fit->fit == CpuFit::superset;
+  const std::string_view here = cpu_kind_of(move.source.info),
+                         there = cpu_kind_of(move.target.info);
+  return !here.empty() && !there.empty() && here != there;
+}
+
 std::optional<Finding> obstacle_to_start(const ports::VmRequirements& vm, const HostSide& host) {
   const Move move{vm, host, host};
   Report report{move, no};
-  for (const auto check : {guest_kind, huge_pages})
+  for (const auto check : {guest_kind, memory_budgets, huge_pages})
     check(move, report);
   return report.found().empty() ? std::nullopt : std::optional{report.found().front()};
 }
@@ -458,7 +504,8 @@ ports::MigrationMode safe_mode(const Move& move) {
   if (move.mode == MigrationMode::precopy) return move.mode;
   if (!precopy_is_safe(move)) return MigrationMode::postcopy;
   Report report{move, precopy};
-  for (const auto check : {blockers, libvirt, qemu, equal_versions, lock_manager, userfaultfd})
+  for (const auto check :
+       {blockers, default_pages, libvirt, qemu, equal_versions, lock_manager, userfaultfd})
     check(move, report);
   return report.found().empty() ? move.mode : MigrationMode::precopy;
 }

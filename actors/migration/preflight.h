@@ -39,12 +39,13 @@ enum class Check {
   address,  ///< address and ports for incoming migrations
   clock,
   agent,
+  way_back,  ///< the VM could not return from the target
 };
 constexpr auto names(Check) {
   return std::array{"manager"sv,     "device"sv, "disk"sv,       "network"sv,   "memory_kind"sv,
                     "libvirt"sv,     "qemu"sv,   "guest_kind"sv, "machine"sv,   "cpu"sv,
                     "userfaultfd"sv, "memory"sv, "name"sv,       "same_host"sv, "address"sv,
-                    "clock"sv,       "agent"sv};
+                    "clock"sv,       "agent"sv,  "way_back"sv};
 }
 
 struct Finding {
@@ -90,6 +91,10 @@ std::vector<Finding> examine(const Move& move);
 
 /// Returns the first `no`; none: the host can run the VM. Skips warnings, to be fast for policies.
 std::optional<Finding> obstacle(const Move& move);
+
+/// True if the VM could not return after this move, because it would then have the target's CPU.
+/// Until the target's libvirt has compared the CPUs, their kinds decide.
+bool is_one_way(const Move& move);
 
 /// Like obstacle(), for a VM that does not run yet.
 std::optional<Finding> obstacle_to_start(const ports::VmRequirements& vm, const HostSide& host);

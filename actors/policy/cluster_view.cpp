@@ -48,8 +48,14 @@ bool stays_for_long(reactor::Instant now, const Migration* migration) {
 
 }  // namespace
 
-bool HostView::fits(const Load& need) const {
-  return memory + need.memory <= max.memory && (vms == 0 || cpu.now + need.cpu <= max.cpu);
+MemoryLedger HostView::ledger() const {
+  MemoryLedger out{max.memory, host->terms.admission.layout};
+  out.book(memory, bindings);
+  return out;
+}
+
+bool HostView::fits(const Load& need, const Bindings& its_bindings) const {
+  return (vms == 0 || cpu.now + need.cpu <= max.cpu) && ledger().fits(need.memory, its_bindings);
 }
 
 std::int64_t HostView::fullness(const Load& need) const {
@@ -64,6 +70,7 @@ HostView ClusterView::read(const Host& host) const {
   return {.host = &host,
           .cpu = awake ? host.load.demand() : CpuDemand{},
           .memory = memory,
+          .bindings = pool_.bindings_on(host),
           .unclaimed = memory_for_vms(pool_, host) - memory - host.use.reclaimable,
           .max = host.terms.admission.max,
           .capacity = pool_.capacity(host),
@@ -132,7 +139,8 @@ VmView& ClusterView::vm(const VmId& id) {
                           .history = pool_.history.find(id),
                           .cpu = awake ? host->load.demand(id) : CpuDemand{},
                           .memory = pool_.memory_of(id),
-                          .full_memory = known.max_memory + pool_.settings.vm_overhead,
+                          .full_memory = known.ordinary_memory() + pool_.settings.vm_overhead,
+                          .bindings = bindings_of(known.binding()),
                           .movable = asks || !why_stays({now_, pool_, id, Motive::overload}),
                           .asks = asks,
                           .from = view,
@@ -194,6 +202,10 @@ std::optional<Reason> ClusterView::why_not(const VmView& vm, const HostView& to,
 void ClusterView::count(const VmView& vm, HostView& host, std::int64_t times) {
   host.cpu.add(vm.cpu, times);
   host.memory.count += vm.memory.count * times;
+  for (const ports::Binding* binding : vm.bindings) {
+    std::erase(host.bindings, binding);
+    if (times > 0) host.bindings.push_back(binding);
+  }
   host.unclaimed -= vm.full_memory * times;
   host.vms += times;
   if (vm.from && vm.from != &host) host.free_tickets -= times;
@@ -243,15 +255,15 @@ std::vector<Move> ClusterView::moves() const {
 
 // `vm` is null for a VM that does not exist yet. To wait for a ticket is cheaper than a wake. A
 // host that refuses to sleep is always awake, and would collect VMs.
-HostView* ClusterView::best(const CpuDemand& cpu, Kib memory, Kib full_memory, const VmActor* vm,
-                            const auto& may_go_to) {
+HostView* ClusterView::best(const CpuDemand& cpu, Kib memory, Kib full_memory,
+                            const Bindings& bindings, const VmActor* vm, const auto& may_go_to) {
   const Load need{cpu.now, memory};
   HostView* best = nullptr;
   std::tuple<bool, bool, bool, bool, bool, ReadyRank, bool, bool, Milliwatts, std::int64_t,
              std::int64_t>
       lowest;
   for (HostView& host : hosts()) {
-    if (!host.usable || !host.fits(need)) continue;
+    if (!host.usable || !host.fits(need, bindings)) continue;
     const bool used = host.is_in_use();
     const bool rotate = pool_.settings.power.rotate && !host.awake;
     const decltype(lowest) rank{vm && vm->failed_to_reach(host.host->name()),
@@ -276,12 +288,14 @@ HostView* ClusterView::place(VmView& vm, Partners partners) {
   const VmViews group = group_of(vm);
   CpuDemand cpu;
   Kib memory, full_memory;
+  Bindings bindings;
   for (const VmView* each : group) {
+    std::ranges::copy(each->bindings, std::back_inserter(bindings));
     cpu.add(each->cpu);
     memory += each->memory;
     full_memory += each->full_memory;
   }
-  return best(cpu, memory, full_memory, &vm.vm->actor, [&](const HostView& host) {
+  return best(cpu, memory, full_memory, bindings, &vm.vm->actor, [&](const HostView& host) {
     const auto& max = host.host->terms.admission.vms;
     if (group.size() > 1 && cpu.now > host.max.cpu) return false;  // even if the host is empty
     const auto may_go = [&](const VmView* each) { return !why_not(*each, host, partners); };
@@ -299,8 +313,16 @@ HostView* ClusterView::place(const ports::VmRequirements& vm) {
   };
   CpuDemand core;
   core.now = core.usual = {1'000};
-  HostView* with_core = best(core, vm.memory, vm.memory, nullptr, may_go_to);
-  return with_core ? with_core : best({}, vm.memory, vm.memory, nullptr, may_go_to);
+  const Kib memory = ordinary_part(vm.memory, vm.binding);
+  const Bindings bindings = bindings_of(vm.binding);
+  HostView* with_core = best(core, memory, memory, bindings, nullptr, may_go_to);
+  return with_core ? with_core : best({}, memory, memory, bindings, nullptr, may_go_to);
+}
+
+void ClusterView::reserve(const ports::VmRequirements& vm, HostView& host) {
+  host.memory += ordinary_part(vm.memory, vm.binding);
+  if (vm.binding) host.bindings.push_back(&reserved_.emplace_back(*vm.binding));
+  ++host.vms;
 }
 
 Mcores ClusterView::free_cpu() {

@@ -5,6 +5,7 @@
 // References to views stay valid as long as the ClusterView.
 #pragma once
 
+#include <list>
 #include <span>
 #include <vector>
 
@@ -24,7 +25,8 @@ struct HostWatts {
 struct HostView {
   const Host* host = nullptr;
   CpuDemand cpu;  ///< of its VMs, and its own use
-  Kib memory;
+  Kib memory;     ///< ordinary memory; see ledger()
+  Bindings bindings{};
   /// What is left if each guest has all its memory. Below 0, the host needs balloons.
   Kib unclaimed;
   Load max;  ///< what it admits
@@ -39,7 +41,9 @@ struct HostView {
   /// The host is on anyway: it has VMs or waits for some, or it never sleeps.
   bool is_in_use() const { return usable && (vms > 0 || (awake && !may_sleep)); }
   bool has_ticket() const { return free_tickets > 0; }
-  bool fits(const Load& need) const;
+  /// With the VMs that are on their way, and the moves of this plan.
+  MemoryLedger ledger() const;
+  bool fits(const Load& need, const Bindings& its_bindings = {}) const;
   /// The used share of CPU or memory, whichever is larger. 1000 is full; it can be more.
   std::int64_t fullness(const Load& need = {}) const;
 };
@@ -49,7 +53,8 @@ struct VmView {
   const Vm* vm = nullptr;
   const LoadHistory* history = nullptr;  ///< null: it has none yet
   CpuDemand cpu;
-  Kib memory, full_memory;  ///< with its reservation, and with its maximum
+  Kib memory, full_memory;  ///< ordinary memory with its reservation, and with its maximum
+  Bindings bindings{};      ///< at most one
   bool movable = false;     ///< a policy may move it now
   bool asks = false;        ///< also to save power, because it asks to be consolidated
   /// Its host before this plan, and after the moves so far. Null: conf.yaml no longer has it.
@@ -112,6 +117,8 @@ class ClusterView {
   HostView* place(VmView& vm, Partners partners);
   /// The same for a VM that does not exist yet.
   HostView* place(const ports::VmRequirements& vm);
+  /// Books the memory of such a VM on the host.
+  void reserve(const ports::VmRequirements& vm, HostView& host);
   /// The CPU that the hosts with VMs can still admit.
   Mcores free_cpu();
 
@@ -126,8 +133,8 @@ class ClusterView {
   void send_ahead(const VmId& id, const HostId& target);
   void put(VmView& vm, HostView* to);
   void count(const VmView& vm, HostView& host, std::int64_t times);
-  HostView* best(const CpuDemand& cpu, Kib memory, Kib full_memory, const VmActor* vm,
-                 const auto& may_go_to);
+  HostView* best(const CpuDemand& cpu, Kib memory, Kib full_memory, const Bindings& bindings,
+                 const VmActor* vm, const auto& may_go_to);
 
   reactor::Instant now_;
   const Pool& pool_;
@@ -139,6 +146,7 @@ class ClusterView {
   std::map<const HostView*, Series> host_series_;
   Planned planned_;
   std::vector<Step> steps_;
+  std::list<ports::Binding> reserved_;  ///< see reserve(); hosts point to them
 };
 
 }  // namespace actors

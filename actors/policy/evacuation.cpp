@@ -5,6 +5,7 @@
 #include "actors/base/text.h"
 #include "actors/pool/blockers.h"
 #include "actors/pool/inhibited.h"
+#include "actors/pool/start_room.h"
 
 namespace actors {
 
@@ -16,9 +17,13 @@ struct Need {
   Partners partners = Partners::follow;
 };
 
-bool start_needs_room(const HostView& room) {
-  const auto waits = [](const auto& vm) { return vm.second.phase() == StartPhase::no_room; };
-  return room.memory > room.max.memory && std::ranges::any_of(room.host->starts, waits);
+// True if a start on this host waits for memory that the VM has.
+bool blocks_start(const HostView& host, const VmView& vm) {
+  return std::ranges::any_of(host.host->starts, [&](const auto& one) {
+    const Start& start = one.second;
+    return start.phase() == StartPhase::no_room &&
+           StartRoom{host.ledger(), start}.gains_from(vm.memory, vm.bindings);
+  });
 }
 
 std::optional<Need> why_leave(const Pool& pool, ClusterView& cluster, const Host& host,
@@ -28,7 +33,7 @@ std::optional<Need> why_leave(const Pool& pool, ClusterView& cluster, const Host
   if (host.actor.in_maintenance())
     return Need{{.code = ReasonCode::host_maintained, .about = there},
                 {.code = ReasonCode::maintained_full, .about = there, .detail = name}};
-  if (host.position && !host.starts.empty() && start_needs_room(*cluster.find(host)))
+  if (host.position && !host.starts.empty() && blocks_start(*cluster.find(host), cluster.vm(vm)))
     return Need{{.code = ReasonCode::makes_room, .about = there},
                 {.code = ReasonCode::makes_no_room, .about = there, .detail = name}};
   const auto rule = broken_rule(pool, vm, cluster.planned());

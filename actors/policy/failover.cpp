@@ -8,23 +8,56 @@ namespace {
 
 using Sizes = std::multiset<Kib, std::greater<>>;
 
+using HostViews = std::vector<const HostView*>;
+
+Sizes sizes_of(const HostViews& hosts) {
+  Sizes out;
+  for (const HostView* host : hosts)
+    out.insert(host->max.memory);
+  return out;
+}
+
+HostViews empty_hosts(ClusterView& cluster) {
+  HostViews out;
+  for (const HostView& host : cluster.hosts())
+    if (host.usable && host.vms == 0) out.push_back(&host);
+  return out;
+}
+
+/// The failure of the fullest hosts. The few VMs with a binding get their hosts first, from the
+/// ledgers. For all other VMs, only the size of a spare counts.
 class Outage {
  public:
-  explicit Outage(ClusterView& cluster) : spares_fail_(cluster.settings().power.failover_hosts) {
-    std::vector<const HostView*> used;
+  Outage(ClusterView& cluster, HostViews candidates)
+      : spares_fail_(cluster.settings().power.failover_hosts), candidates_(std::move(candidates)) {
+    HostViews used;
     for (const HostView& host : cluster.hosts())
       if (host.usable && host.vms > 0) used.push_back(&host);
     std::ranges::stable_sort(used, std::ranges::greater{}, &HostView::memory);
+    std::vector<MemoryLedger> survivors;
+    VmViews bound;
     for (const HostView* host : used) {
       if (spares_fail_ == 0) {
-        free_.push_back(host->max.memory - host->memory);
+        survivors.push_back(host->ledger());
         continue;
       }
       --spares_fail_;
-      for (const VmView* vm : cluster.vms_on(*host))
-        homeless_.insert(vm->full_memory);  // a guest boots without its balloon
+      for (VmView* vm : cluster.vms_on(*host)) {
+        if (vm->bindings.empty())
+          homeless_.insert(vm->full_memory);  // a guest boots without its balloon
+        else
+          bound.push_back(vm);
+      }
     }
+    for (const VmView* vm : bound)
+      place_bound(*vm, survivors);
+    for (const MemoryLedger& ledger : survivors)
+      free_.push_back(ledger.free());
   }
+
+  /// The spares that VMs with a binding need, and the other candidates.
+  const HostViews& required() const { return required_; }
+  const HostViews& candidates() const { return candidates_; }
 
   /// How many of the largest `others` must join `chosen`, so that the VMs of the failed hosts fit.
   std::size_t more_spares(Sizes chosen, const Sizes& others) const {
@@ -36,12 +69,30 @@ class Outage {
     return chosen.size() - before;
   }
 
-  /// True if each VM of the failed hosts fits, with these spares.
-  bool is_survived_with(const Sizes& spares) const {
-    return homeless_.empty() || fits(spares, *homeless_.begin());
+  /// True if each VM of the failed hosts fits, with all candidates.
+  bool is_survived() const {
+    if (loses_bound_vm_) return false;
+    return homeless_.empty() || fits(sizes_of(candidates_), *homeless_.begin());
   }
 
  private:
+  void place_bound(const VmView& vm, std::vector<MemoryLedger>& survivors) {
+    const auto has_room = [&](const MemoryLedger& ledger) {
+      return ledger.fits(vm.full_memory, vm.bindings);
+    };
+    if (std::ranges::none_of(survivors, has_room)) {
+      const auto spare = std::ranges::find_if(candidates_, has_room, &HostView::ledger);
+      if (spare == candidates_.end()) {
+        loses_bound_vm_ = true;
+        return;
+      }
+      survivors.push_back((*spare)->ledger());
+      required_.push_back(*spare);
+      candidates_.erase(spare);
+    }
+    std::ranges::find_if(survivors, has_room)->book(vm.full_memory, vm.bindings);
+  }
+
   // A VM that is too large for any spare counts as the largest, so that it does not wake all hosts.
   bool fits(const Sizes& spares, Kib largest) const {
     std::vector<Kib> free = free_;
@@ -60,19 +111,20 @@ class Outage {
   std::int64_t spares_fail_;  ///< the failures that are left after all hosts with VMs have failed
   Sizes homeless_;
   std::vector<Kib> free_;
+  HostViews candidates_, required_;
+  bool loses_bound_vm_ = false;
 };
 
 }  // namespace
 
 std::vector<const HostView*> failover_spares(ClusterView& cluster,
                                              std::vector<const HostView*> candidates) {
-  const Outage outage{cluster};
-  Sizes chosen, others;
-  for (const HostView* host : candidates)
-    others.insert(host->max.memory);
+  const Outage outage{cluster, candidates};
+  Sizes chosen, others = sizes_of(outage.candidates());
   std::size_t missing = outage.more_spares(chosen, others);
   Kib too_small{-1};
   std::erase_if(candidates, [&](const HostView* host) {
+    if (std::ranges::count(outage.required(), host) > 0) return false;
     const Kib size = host->max.memory;
     if (missing == 0 || size <= too_small) return true;
     chosen.insert(others.extract(size));
@@ -89,22 +141,17 @@ std::vector<const HostView*> failover_spares(ClusterView& cluster,
 }
 
 std::int64_t hosts_needed(ClusterView& cluster) {
-  Sizes empty;
-  std::int64_t used = 0;
-  for (const HostView& host : cluster.hosts()) {
-    if (host.usable && host.vms > 0) ++used;
-    if (host.usable && host.vms == 0) empty.insert(host.max.memory);
-  }
-  return used + static_cast<std::int64_t>(Outage{cluster}.more_spares({}, empty));
+  const auto has_vms = [](const HostView& host) { return host.usable && host.vms > 0; };
+  const Outage outage{cluster, empty_hosts(cluster)};
+  const std::size_t spares =
+      outage.required().size() + outage.more_spares({}, sizes_of(outage.candidates()));
+  return std::ranges::count_if(cluster.hosts(), has_vms) + static_cast<std::int64_t>(spares);
 }
 
 bool lacks_spare(reactor::Instant now, const Pool& pool) {
   if (pool.settings.power.failover_hosts == 0) return false;
   ClusterView cluster{now, pool};
-  Sizes empty;
-  for (const HostView& host : cluster.hosts())
-    if (host.usable && host.vms == 0) empty.insert(host.max.memory);
-  return !Outage{cluster}.is_survived_with(empty);
+  return !Outage{cluster, empty_hosts(cluster)}.is_survived();
 }
 
 }  // namespace actors

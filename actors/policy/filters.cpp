@@ -25,7 +25,7 @@ Verdict usable(const Placement& it) {
 
 Verdict room(const Placement& it) {
   if (it.asker != Asker::anybody) return {};
-  return it.target.admission.misfit(it.target.terms.admission, it.pool.need_of(it.vm));
+  return it.pool.misfit(it.target, it.vm, Motive::asked);
 }
 
 Verdict doubt(const Placement& it) {
@@ -76,8 +76,25 @@ Verdict rejections(const Placement& it) {
   return no ? Verdict{refusal(it, ReasonCode::target_rejected, no->why)} : std::nullopt;
 }
 
+// Without this filter, VMs with host-passthrough would collect on the newest hosts, which could
+// then never be emptied. An operator's own move passes: commands ignore this reason.
+//
+// An update of the kernel or the microcode also adds CPU features. The source of a maintenance or a
+// reboot gets the same update next, so its VMs may go to a host with the same kind of CPU.
+Verdict way_back(const Placement& it) {
+  if (it.new_vm || !it.pool.is_one_way(it.target, it.vm)) return {};
+  const VmActor& vm = it.pool.vms.at(it.vm).actor;
+  if (it.asker == Asker::holder && vm.motive() == Motive::asked) return {};
+  const Host& source = it.pool.hosts.at(vm.host());
+  const std::string_view kind = cpu_kind_of(source.info());
+  const bool is_same_kind = !kind.empty() && kind == cpu_kind_of(it.target.info());
+  if (is_same_kind && (source.actor.in_maintenance() || it.pool.reboot.current())) return {};
+  return refusal(it, ReasonCode::no_way_back);
+}
+
+// An operator may overrule the last two.
 constexpr std::array kFilters{usable, room,         doubt,   inhibitors, cloud,
-                              rules,  capabilities, upgrade, rejections};
+                              rules,  capabilities, upgrade, rejections, way_back};
 
 }  // namespace
 
@@ -85,6 +102,11 @@ bool takes_vms(const Host& host) {
   const HostActor& actor = host.actor;
   return !actor.in_maintenance() && !actor.quarantined_until() && is_usable(actor.state()) &&
          !host.limits.unschedulable;
+}
+
+bool fits_empty_host(const Host& host, const ports::VmRequirements& vm) {
+  return host.terms.admission.empty_ledger().fits(ordinary_part(vm.memory, vm.binding),
+                                                  bindings_of(vm.binding));
 }
 
 ReadyRank ready_rank(const Host& host) {

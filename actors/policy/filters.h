@@ -21,6 +21,9 @@ ReadyRank ready_rank(const Host& host);
 /// The host that takes VMs, and is ready first. Null: no host takes VMs.
 const Host* quickest_host(const Pool& pool);
 
+/// True if the host's ledger has room for this VM when no other VM is there.
+bool fits_empty_host(const Host& host, const ports::VmRequirements& vm);
+
 /// Who asks. This decides which filters apply.
 enum class Asker {
   anybody,

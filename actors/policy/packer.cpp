@@ -49,6 +49,7 @@ std::vector<Packer::Group> Packer::groups_on(const HostView& host, Motive motive
       group.cpu.add(each->cpu);
       group.memory += each->memory;
       group.full_memory += each->full_memory;
+      std::ranges::copy(each->bindings, std::back_inserter(group.bindings));
       if (each->host == each->from) group.migrations += model_.migration(*each);
     }
     out.push_back(std::move(group));
@@ -73,8 +74,7 @@ std::optional<Packer::Target> Packer::best_target(const Group& group, bool doubt
   if (targets_.empty()) return std::nullopt;
   std::vector<HostView*> hosts;
   const auto add = [&](HostView* host) {
-    if (host != &group.host() && host->fits({group.cpu.now, group.memory}) &&
-        (doubtful_too || !is_doubtful(group, *host)))
+    if (host != &group.host() && group.fits(*host) && (doubtful_too || !is_doubtful(group, *host)))
       hosts.push_back(host);
   };
   add(targets_.back());
@@ -176,12 +176,12 @@ bool Packer::make_room(HostView& on, const Group& group, Motive motive) {
     if (const auto to = best_target(other, false)) {
       move(other, *to->host, own, why);
     } else if (exchanges && other.cpu.now.count <= cpu_left &&
-               source.memory + other.memory <= source.max.memory && allows(other, source)) {
+               source.ledger().fits(other.memory, other.bindings) && allows(other, source)) {
       cpu_left -= other.cpu.now.count;
       move(other, source, own, why);
     }
   }
-  return on.fits({group.cpu.now, group.memory});
+  return group.fits(on);
 }
 
 // Makes the move that gains the most for what its migrations cost. False: none pays.
@@ -276,8 +276,8 @@ void Packer::relieve_at_once(HostView& host, Duration horizon, const Why& why) {
 std::vector<HostView*> Packer::spare_kinds() const {
   const bool rotate = cluster_.settings().power.rotate;
   const bool has_rules = !cluster_.pool().rules.all().empty();
-  using Kind =
-      std::tuple<ReadyRank, bool, bool, Milliwatts, Milliwatts, Mcores, Kib, const HostView*>;
+  using Kind = std::tuple<ReadyRank, bool, bool, Milliwatts, Milliwatts, Mcores, Kib,
+                          std::string_view, const HostView*>;
   std::map<Kind, HostView*> kinds;
   auto last = kinds.end();  // neighbours in conf.yaml are usually of one kind
   std::vector<HostView*> opened;
@@ -286,10 +286,15 @@ std::vector<HostView*> Packer::spare_kinds() const {
     if (!host.usable || host.is_in_use() || std::ranges::count(opened, &host) > 0) continue;
     const HostActor& actor = host.host->actor;
     const bool differs = has_rules || !actor.rejections().all().empty() || is_last_resort();
-    const Kind kind{
-        host.rank,       host.refused_sleep,       actor.profile().next_cycle_at.has_value(),
-        host.watts.idle, host.watts.full,          host.capacity,
-        host.max.memory, differs ? &host : nullptr};
+    const Kind kind{host.rank,
+                    host.refused_sleep,
+                    actor.profile().next_cycle_at.has_value(),
+                    host.watts.idle,
+                    host.watts.full,
+                    host.capacity,
+                    host.max.memory,
+                    cpu_kind_of(host.host->info()),
+                    differs ? &host : nullptr};
     if (last == kinds.end() || last->first != kind) last = kinds.try_emplace(kind, &host).first;
     HostView*& best = last->second;
     if (rotate && actor.record().sleeps() < best->host->actor.record().sleeps()) best = &host;

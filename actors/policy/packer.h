@@ -52,7 +52,9 @@ class Packer {
     VmViews vms;
     CpuDemand cpu{};
     Kib memory{}, full_memory{};
+    Bindings bindings{};
     Millijoules migrations{};  ///< 0 for VMs that this plan moves anyway
+    bool fits(const HostView& to) const { return to.fits({cpu.now, memory}, bindings); }
     HostView& host() const { return *vms.front()->host; }
   };
   struct Target {

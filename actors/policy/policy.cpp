@@ -41,7 +41,8 @@ Terms Policy::terms(const Pool& pool, const Host& host) const {
               .queue_limit = 1'000,
               .max = {Mcores{pool.capacity(host).count * settings.admission_max_cpu_pct / 100},
                       memory_to_admit(pool, host)},
-              .ticket_timeout = settings.ticket_timeout}};
+              .ticket_timeout = settings.ticket_timeout,
+              .layout = host.memory_layout()}};
 }
 
 std::vector<VmId> queued_to_leave(const ClusterView& cluster) {

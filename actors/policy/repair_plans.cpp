@@ -158,7 +158,7 @@ class Assessor {
   // A definition needs no free memory, and is not worth a wake.
   const HostView* awake_host_for(const ports::VmRequirements& vm) {
     for (const HostView& view : cluster_.hosts())
-      if (view.awake && view.usable && vm.memory <= view.max.memory &&
+      if (view.awake && view.usable && fits_empty_host(*view.host, vm) &&
           !why_not({pool_, *view.host, vm.vm, {}, Asker::planner, nullptr, &vm}))
         return &view;
     return nullptr;
@@ -173,9 +173,7 @@ class Assessor {
     for (const RepairStep& step : one.verdict.steps) {
       const auto* needs = step.boots() ? needs_of(one) : nullptr;
       HostView* view = needs ? view_of(step.host) : nullptr;
-      if (!view) continue;
-      view->memory = view->memory + needs->memory;
-      ++view->vms;
+      if (view) cluster_.reserve(*needs, *view);
     }
   }
 
@@ -228,6 +226,7 @@ VmRepair repair_of(const Case& one) {
     if (!step.defines()) continue;
     const KeptDefinition& used = one.definitions.at(step.from);
     out.memory = used.summary.needs.memory;
+    out.binding = used.summary.needs.binding;
     out.disks_digest = used.summary.disks_digest;
     // A VM without a permanent definition has no flag, so it gets that of the definition that goes.
     const bool inherits =

@@ -12,7 +12,7 @@ namespace {
 /// True if the VM allocates the rest of its memory on its source when it migrates. Huge pages do
 /// not count, because the host has set them aside.
 bool grows(const Vm& vm) {
-  return fills_memory(vm) && vm.requirements->page_sizes.empty();
+  return fills_memory(vm) && vm.ordinary_memory() == vm.max_memory;
 }
 
 // An agent reports exactly the maximum for a VM that it could not measure yet.

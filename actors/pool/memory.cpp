@@ -23,7 +23,7 @@ Kib reserved_for_peaks(const Pool& pool, const Host& host) {
 }  // namespace
 
 Kib memory_for_vms(const Pool& pool, const Host& host) {
-  return std::max(ram_of(host) - pool.settings.memory_reserve, Kib{});
+  return std::max(ram_of(host) - host.huge_pages() - pool.settings.memory_reserve, Kib{});
 }
 
 Kib memory_to_admit(const Pool& pool, const Host& host) {
@@ -52,7 +52,7 @@ bool is_short_of_memory(const Pool& pool, const Host& host) {
   const Kib excess = counted - memory_limit(pool, host);
   if (excess <= Kib{}) return false;
   const Kib free = ram_of(host) - host.load.memory();
-  return (free < ram_of(host) / 4 && free / kFreeForExcess < excess) ||
+  return (free < (ram_of(host) - host.huge_pages()) / 4 && free / kFreeForExcess < excess) ||
          host.load.balloons() > Kib{} || host.load.pressure() != ports::MemoryPressure::none;
 }
 
@@ -92,14 +92,14 @@ Kib needed_on(const Pool& pool, const Host& host) {
   Kib all = given_by(pool, host);
   for (const VmId& vm : host.use.sorted)
     if (const Kib need = host.load.guest(vm).need; need > Kib{})
-      all -= std::max(given_to(pool, vm) - need, Kib{});
+      all -= std::max(ordinary_part(given_to(pool, vm), pool.vms.at(vm).binding()) - need, Kib{});
   return all;
 }
 
 bool needs_balloons(const Pool& pool, const Host& host) {
   Kib all = pool.memory_of(host) + host.use.reclaimable;
   for (const VmId& vm : host.use.coming)
-    all += pool.vms.at(vm).max_memory + pool.settings.vm_overhead;
+    all += pool.vms.at(vm).ordinary_memory() + pool.settings.vm_overhead;
   return all > memory_for_vms(pool, host);
 }
 
@@ -107,7 +107,7 @@ bool has_made_room(const Pool& pool, const Host& host) {
   if (!pool.settings.reclaim || !needs_balloons(pool, host)) return true;
   Kib all = given_by(pool, host);
   for (const VmId& vm : host.use.coming)
-    all += given_to(pool, vm) + pool.settings.vm_overhead;
+    all += ordinary_part(given_to(pool, vm), pool.vms.at(vm).binding()) + pool.settings.vm_overhead;
   return all <= memory_for_vms(pool, host) - ports::safety_of(ram_of(host));
 }
 

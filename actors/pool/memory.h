@@ -6,7 +6,7 @@
 
 namespace actors {
 
-/// The host's RAM without `admission.memory_reserve`.
+/// The host's RAM without its huge pages and `admission.memory_reserve`.
 Kib memory_for_vms(const Pool& pool, const Host& host);
 /// The most that a host admits. With `memory.reclaim`, it keeps room for growth.
 Kib memory_to_admit(const Pool& pool, const Host& host);

@@ -20,10 +20,12 @@ Place place_of(const Vm& known) {
           .alternative = known.alternative,
           .name = known.name,
           .memory = known.max_memory,
-          .reclaimable = std::min(known.reclaimable, known.max_memory),
+          .reclaimable = std::min(known.reclaimable, known.ordinary_memory()),
+          .huge_pages = known.max_memory - known.ordinary_memory(),
           .listens = vm.listens(),
           .flaps = vm.ping_pong(),
           .unread = !known.requirements,
+          .is_bound = known.binding().has_value(),
           .slot = vm.slot(),
           .free_at = vm.free_at(),
           .disks = known.attachments.disks};
@@ -51,7 +53,7 @@ Domains running_as(const std::string& name, const Host& host) {
 preflight::HostSide side_of(const Host& host) {
   return {.host = host.name(),
           .capabilities = host.capabilities.last() ? &*host.capabilities.last() : nullptr,
-          .info = host.actor.info() ? &*host.actor.info() : nullptr,
+          .info = host.info(),
           .silent_port = {},
           .clock_ahead = {}};
 }
@@ -97,6 +99,11 @@ bool is_named(const std::vector<std::string>& patterns, const VmId& id, const Vm
 bool is_excluded(const Settings& settings, const VmId& id, const Vm& vm) {
   return is_named(settings.excluded, id, vm) || has_label(vm, ports::kLeaveAlone) ||
          (!settings.managed.empty() && !is_named(settings.managed, id, vm));
+}
+
+const std::optional<ports::Binding>& Vm::binding() const {
+  static const std::optional<ports::Binding> kNoBinding;
+  return requirements ? requirements->binding : kNoBinding;
 }
 
 bool fills_memory(const Vm& vm) {
@@ -178,7 +185,8 @@ bool Pool::is_migrating(const VmId& vm) const {
 
 Kib Pool::memory_of(const VmId& id) const {
   const Vm& vm = vms.at(id);
-  return vm.max_memory - std::min(vm.reclaimable, vm.max_memory) + settings.vm_overhead;
+  const Kib ordinary = vm.ordinary_memory();
+  return ordinary - std::min(vm.reclaimable, ordinary) + settings.vm_overhead;
 }
 
 bool can_encrypt(const Host& source, const Host& target) {
@@ -234,11 +242,13 @@ Duration MigrationSpeed::time_for(Kib memory, const Host& source) const {
   return std::min(Duration{memory.count * 1'000 / between(source, source).count}, kMax);
 }
 
+// Linux does not count huge pages as part of a process.
 Kib Pool::memory_to_copy(const VmId& id) const {
   const Vm& vm = vms.at(id);
   const auto host = hosts.find(vm.actor.host());
   const Kib used = host == hosts.end() ? Kib{} : host->second.load.memory(id);
-  return used > Kib{} ? std::min(used, vm.max_memory) : vm.max_memory;
+  const Kib huge_pages = vm.max_memory - vm.ordinary_memory();
+  return used > Kib{} ? std::min(used + huge_pages, vm.max_memory) : vm.max_memory;
 }
 
 // VMs that start there, or that somebody else migrates, need their memory, too.
@@ -255,23 +265,44 @@ Kib Pool::memory_of(const Host& host) const {
   return others + memory_of_residents(host);
 }
 
+Bindings Pool::bindings_on(const Host& host) const {
+  Bindings out;
+  for (const VmId& id : host.use.bound)
+    if (const auto& binding = vms.at(id).binding()) out.push_back(&*binding);
+  for (const auto& [id, start] : host.starts)
+    if (start.binding() && !host.use.bound.contains(id)) out.push_back(&*start.binding());
+  return out;
+}
+
+MemoryLedger Pool::ledger_of(const Host& host) const {
+  MemoryLedger out = host.terms.admission.empty_ledger();
+  out.book(memory_of(host), bindings_on(host));
+  return out;
+}
+
+std::optional<Reason> Pool::misfit(const Host& host, const VmId& id, Motive motive,
+                                   const Load& ahead) const {
+  return host.admission.misfit(limits_for(motive, host.terms.admission), need_of(id) + ahead,
+                               bindings_of(vms.at(id).binding()));
+}
+
 // QEMUs may use more than their overhead, or keep pages of their balloons. That counts when half of
 // the reserve is gone.
 Kib Pool::memory_of_residents(const Host& host) const {
-  const Kib counted = host.use.memory - host.use.reclaimable + beyond_reserve(host) +
-                      settings.vm_overhead * std::ssize(host.use.residents);
+  const Kib counted = host.use.memory - host.use.huge_pages - host.use.reclaimable +
+                      beyond_reserve(host) + settings.vm_overhead * std::ssize(host.use.residents);
   const Kib half = settings.memory_reserve / 2;
   const bool is_full = host.actor.info() && host.load.memory() + half > host.actor.info()->memory;
   if (!is_full && host.load.balloons() == Kib{}) return counted;
   const Kib measured =
       host.load.memory_of_programs() + host.load.memory_and_balloons(host.use.sorted);
-  return std::max(counted, measured - host.use.reclaimable - half);
+  return std::max(counted, measured - host.huge_pages() - host.use.reclaimable - half);
 }
 
-// Linux counts huge pages as used, but not as part of a VM. So they would count as other programs.
+// Linux counts all huge pages as used, but not as part of a VM. They have their own budgets.
 Kib Pool::beyond_reserve(const Host& host) const {
-  const Kib more{host.load.memory_of_programs().count - settings.memory_reserve.count};
-  return more > Kib{} && !host.capabilities.has_huge_pages() ? more : Kib{};
+  const Kib more = host.load.memory_of_programs() - settings.memory_reserve;
+  return more > Kib{} ? std::max(more - host.huge_pages(), Kib{}) : Kib{};
 }
 
 Load Pool::need_of(const VmId& id) const {
@@ -297,7 +328,8 @@ Measured Pool::measure(const Host& host) const {
   Measured out{.vms = std::ssize(host.use.residents) + std::ssize(host.watched()),
                .awake = state == HostState::awake,
                .usable = host.position && is_usable(state),
-               .refuses = why_in_doubt(*this, host.name())};
+               .refuses = why_in_doubt(*this, host.name()),
+               .bindings = bindings_on(host)};
   auto load = out.awake ? host.load.average(settings) : std::optional{Mcores{}};
   if (!load) load = load_by_vms(*this, host);
   if (host.waits_for_uncordon()) out.awake = false;  // so that no ticket expires meanwhile
@@ -350,6 +382,14 @@ std::optional<preflight::Finding> Pool::obstacle(const Host& target, const VmId&
 std::optional<preflight::Finding> Pool::obstacle(const Host& target,
                                                  const ports::VmRequirements& new_vm) {
   return preflight::obstacle_to_start(new_vm, side_of(target));
+}
+
+bool Pool::is_one_way(const Host& target, const VmId& id) const {
+  const auto& requirements = vms.at(id).requirements;
+  const auto cpu = requirements && requirements->cpu ? cpus.find(*requirements->cpu) : cpus.end();
+  if (cpu == cpus.end() || !cpu->second.of_host) return false;  // quicker
+  const auto move = move_to(target, id);
+  return move && preflight::is_one_way(*move);
 }
 
 std::optional<preflight::Move> Pool::move_to(const Host& target, const VmId& id) const {
@@ -416,6 +456,8 @@ void Pool::set_indexed(const VmId& id, const Place& place, bool indexed) {
   host->use.reclaimable += indexed ? place.reclaimable : -place.reclaimable;
   if (place.state == VmState::pending || comes(place.state)) in(host->use.leaving, id);
   if (place.listens) in(host->use.listening, id);
+  host->use.huge_pages += indexed ? place.huge_pages : -place.huge_pages;
+  if (place.is_bound) in(host->use.bound, id);
   if (place.unread) in(host->use.unread, id);
 }
 

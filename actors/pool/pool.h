@@ -39,6 +39,8 @@ struct Occupancy {
   std::int64_t moves = 0;     ///< migrations from or to this host
   Kib memory;                 ///< maximum memory of the residents
   Kib reclaimable;            ///< the part of it that they can give up
+  Kib huge_pages;             ///< the part of it that is in huge pages
+  std::set<VmId> bound;       ///< residents that have a binding
   std::set<std::pair<std::string, VmId>> names;  ///< names of the residents
 };
 
@@ -160,6 +162,11 @@ struct Host {
 
   const HostId& name() const { return actor.config().name; }
   const ports::Watts& watts() const { return metered ? *metered : actor.config().watts; }
+  /// Null: its agent has never reported.
+  const ports::HostInfo* info() const { return actor.info() ? &*actor.info() : nullptr; }
+  const std::optional<ports::MemoryLayout>& memory_layout() const { return layout_of(info()); }
+  /// The part of its RAM that Linux has set aside as huge pages.
+  Kib huge_pages() const { return memory_layout() ? memory_layout()->huge_pages() : Kib{}; }
   const std::set<VmId>& watched() const { return copies->watched; }
   bool sleeps_if_empty() const { return actor.sleeps_if_empty() && !limits.why_never_sleeps(); }
   /// True if the host will take VMs as soon as its cordon has ended.
@@ -185,8 +192,8 @@ struct Place {
   VmState state = VmState::gone;
   HostId host, target, alternative;
   std::string name;
-  Kib memory, reclaimable;
-  bool listens = false, flaps = false, unread = false;
+  Kib memory, reclaimable, huge_pages;
+  bool listens = false, flaps = false, unread = false, is_bound = false;
   Slot slot = Slot::none;
   reactor::Instant free_at{};
   std::vector<std::string> disks;
@@ -219,6 +226,10 @@ struct Vm {
   bool switches_at_once = false;  ///< a postcopy was cheaper than a copy first
   bool shared_link = false;  ///< its migration was not alone, so it says nothing about the speed
   Place place;               ///< derived
+
+  const std::optional<ports::Binding>& binding() const;
+  /// The part of `max_memory` that is not in huge pages.
+  Kib ordinary_memory() const { return ordinary_part(max_memory, binding()); }
   static void fields(auto& archive, auto& self) {
     archive("actor", self.actor)("name", self.name)("vcpus", self.vcpus);
     archive("max_memory_kib", self.max_memory)("unmovable", self.unmovable)("listed", self.listed);
@@ -362,12 +373,20 @@ struct Pool {
     return repair && std::ranges::count(repair->vms(), vm, &VmRepair::id) > 0;
   }
 
-  /// The memory that the VM needs on a host: its reservation or else its maximum, and its overhead.
+  /// The ordinary memory that the VM needs on a host: its reservation or else its maximum, and its
+  /// overhead. Huge pages do not count.
   Kib memory_of(const VmId& id) const;
   /// The memory that the VM uses, or its maximum if that is not known.
   Kib memory_to_copy(const VmId& id) const;
-  /// The memory of all VMs that run or start on the host. Includes beyond_reserve().
+  /// The ordinary memory of all VMs that run or start on the host. Includes beyond_reserve().
   Kib memory_of(const Host& host) const;
+  /// The bindings of those VMs.
+  Bindings bindings_on(const Host& host) const;
+  /// The host's ledger with those VMs.
+  MemoryLedger ledger_of(const Host& host) const;
+  /// Why the host's admission has no room for the VM, after VMs that need `ahead`. None: it has.
+  std::optional<Reason> misfit(const Host& host, const VmId& id, Motive motive,
+                               const Load& ahead = {}) const;
   /// How much more than `memory_reserve` the host's other programs use.
   Kib beyond_reserve(const Host& host) const;
   /// The part of memory_of() that is not about VMs that are still to come.
@@ -391,6 +410,8 @@ struct Pool {
   std::optional<preflight::Move> move_to(const Host& target, const VmId& id) const;
   /// Why the VM cannot run on that host (actors/migration/preflight.h). None: no reason is known.
   std::optional<preflight::Finding> obstacle(const Host& target, const VmId& id) const;
+  /// True if the VM could not return from that host, because of its CPU.
+  bool is_one_way(const Host& target, const VmId& id) const;
   static std::optional<preflight::Finding> obstacle(const Host& target,
                                                     const ports::VmRequirements& new_vm);
 

@@ -147,6 +147,18 @@ struct HostInfo {
   }
 };
 
+/// None if the agent has not reported the layout.
+inline const std::optional<MemoryLayout>& layout_of(const HostInfo* info) {
+  static const std::optional<MemoryLayout> kUnknown;
+  return info && info->facts ? info->facts->memory_layout : kUnknown;
+}
+
+/// Empty if the agent has not reported the kind.
+inline std::string_view cpu_kind_of(const HostInfo* info) {
+  if (!info || !info->facts || !info->facts->cpu_kind) return {};
+  return *info->facts->cpu_kind;
+}
+
 /// True if `machine` (a host UUID from libvirt) is surely not the host that sent this host info.
 inline bool is_other_machine(const HostInfo& info, const std::string& machine) {
   const std::string own = info.facts ? info.facts->machine.value_or("") : "";
@@ -337,11 +349,13 @@ struct DomainStatus {
   /// for a moment when the VM runs again.
   std::optional<HostId> paused_on{};
   std::optional<bool> io_error{};  ///< true: QEMU has paused the VM, because a disk has failed
+  /// Only if the domain is shut off, and was asked for alone: the binding of its next start.
+  std::optional<Binding> binding{};
   static void fields(auto& archive, auto& self) {
     archive("vm", self.vm)("domain_id", self.domain_id)("state", self.state);
     archive("shutoff", self.shutoff)("has_memory", self.has_memory)("job", self.job);
     archive("name", self.name)("vcpus", self.vcpus)("max_memory_kib", self.max_memory);
-    archive("paused_on", self.paused_on)("io_error", self.io_error);
+    archive("paused_on", self.paused_on)("io_error", self.io_error)("binding", self.binding);
   }
 };
 

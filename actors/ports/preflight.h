@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "actors/base/fields.h"
+#include "actors/ports/binding.h"
 #include "actors/ports/labels.h"
 #include "actors/ports/memory.h"
 
@@ -69,8 +70,8 @@ struct VmRequirements {
   std::string name;
   Kib memory;  ///< maximum
   std::string virt, arch, machine;
-  std::optional<CpuId> cpu;     ///< none: QEMU's default, or the model is not known
-  std::vector<Kib> page_sizes;  ///< sizes of the VM's huge pages; 0: the host's default size
+  std::optional<CpuId> cpu;  ///< none: QEMU's default, or the model is not known
+  std::optional<Binding> binding{};
   std::vector<Blocker> blockers;
   std::vector<std::string> labels{};  ///< <nemuri:labels> of its metadata, for the operator's rules
   /// True: the VM's start or migration allocates all its memory, even if the guest uses little.
@@ -79,7 +80,7 @@ struct VmRequirements {
   static void fields(auto& archive, auto& self) {
     archive("vm", self.vm)("name", self.name)("memory_kib", self.memory)("virt", self.virt);
     archive("arch", self.arch)("machine", self.machine)("cpu", self.cpu);
-    archive("page_sizes_kib", self.page_sizes)("blockers", self.blockers);
+    archive("binding", self.binding)("blockers", self.blockers);
     archive("labels", self.labels)("fills_memory", self.fills_memory)("balloon", self.balloon);
   }
 };
@@ -164,8 +165,12 @@ struct InspectCall {
   HostId host;
   std::vector<VmId> vms;
   std::vector<GuestCpu> cpus;
+  /// Only for `nemuri doctor`: asks for the best CPU model that has nothing which one of these
+  /// models lacks. An empty list stands for the host's own CPU.
+  std::optional<std::vector<GuestCpu>> baseline_of{};
   static void fields(auto& archive, auto& self) {
     archive("host", self.host)("vms", self.vms)("cpus", self.cpus);
+    archive("baseline_of", self.baseline_of);
   }
 };
 
@@ -175,12 +180,13 @@ constexpr std::size_t kMaxCpus = 32;
 
 struct Inspection {
   HostCapabilities capabilities;
-  std::vector<VmRequirements> vms;  ///< the requested VMs that are on the host
-  std::vector<GuestCpu> cpus;       ///< CPU models of these VMs, each once
-  std::vector<CpuVerdict> fits;     ///< one for each requested CPU
+  std::vector<VmRequirements> vms;     ///< the requested VMs that are on the host
+  std::vector<GuestCpu> cpus;          ///< CPU models of these VMs, each once
+  std::vector<CpuVerdict> fits;        ///< one for each requested CPU
+  std::optional<GuestCpu> baseline{};  ///< see InspectCall; none: libvirt has found no such model
   static void fields(auto& archive, auto& self) {
     archive("capabilities", self.capabilities)("vms", self.vms)("cpus", self.cpus);
-    archive("fits", self.fits);
+    archive("fits", self.fits)("baseline", self.baseline);
   }
 };
 
@@ -242,6 +248,10 @@ struct HostFacts {
   std::optional<std::vector<std::string>> addresses{};
   /// The revision of the pool's access list that it has installed. None: it has not joined.
   std::optional<std::string> access_list{};
+  /// None: the agent measures only a cgroup.
+  std::optional<MemoryLayout> memory_layout{};
+  /// Equal on hosts with the same generation of CPU: "GenuineIntel 6/85/7". None: not known.
+  std::optional<std::string> cpu_kind{};
   /// `lock_manager` in qemu.conf: "lockd" or "sanlock". None: libvirt itself locks no disks.
   std::optional<std::string> lock_manager{};
   std::optional<std::vector<Witness>> witnesses{};
@@ -255,6 +265,7 @@ struct HostFacts {
     archive("machine", self.machine)("can_suspend", self.can_suspend);
     archive("manager_postcopy", self.manager_postcopy)("services", self.services);
     archive("objects", self.objects)("link_mbit", self.link_mbit);
+    archive("memory_layout", self.memory_layout)("cpu_kind", self.cpu_kind);
     archive("migration_tls", self.migration_tls)("addresses", self.addresses);
     archive("access_list", self.access_list)("lock_manager", self.lock_manager);
     archive("witnesses", self.witnesses)("lost_mounts", self.lost_mounts);

@@ -27,6 +27,14 @@ bool is_on(const Vm& vm, const HostId& host) {
   return vm.actor.host() == host || (vm.actor.target() == host && !vm.requirements);
 }
 
+// Another manager gives a migrating VM new cores and NUMA nodes on its target.
+void keep_only_page_sizes(std::optional<ports::Binding>& binding) {
+  if (!binding) return;
+  binding->exclusive.clear();
+  for (ports::BoundMemory& part : binding->memory)
+    part.nodes.clear();
+}
+
 }  // namespace
 
 void Inspector::ask(Host& host, const std::vector<ports::DomainStatus>& domains) {
@@ -81,6 +89,7 @@ void Inspector::learn(Host& host, const ports::Inspection& inspection) {
     if (const auto known = pool_.vms.find(requirements.vm);
         known != pool_.vms.end() && is_on(known->second, host.name())) {
       known->second.requirements = requirements;
+      if (pool_.settings.manager) keep_only_page_sizes(known->second.requirements->binding);
       pool_.regroup(requirements.vm);
       pool_.index(requirements.vm);
     }

@@ -101,7 +101,7 @@ void Migrations::adopt(const VmId& vm, Found found) {
   const Load need = pool_.need_of(vm);
   vms_.tell(vm, FoundMoving{plan.source, pool_.hosts.at(plan.source).terms.stay, plan.target,
                             pool_.migration_of(vm)->reason()});
-  vms_.tell_admission(plan.target, FoundComing{vm, need});
+  vms_.tell_admission(plan.target, FoundComing{vm, need, pool_.vms.at(vm).binding()});
   for (const HostId& end : {plan.source, plan.target})
     if (pool_.connected(end)) inspector_.ask(end, vm);
   inspector_.judge(vm);

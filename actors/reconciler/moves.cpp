@@ -148,10 +148,7 @@ bool Moves::is_blocked(const Move& move) const {
   const auto any_deferred = [&](const auto& test) {
     return std::ranges::any_of(pool_.deferred, test);
   };
-  const bool full = to.admission
-                        .misfit(limits_for(move.motive, to.terms.admission),
-                                pool_.need_of(move.vm) + to.admission.queued())
-                        .has_value();
+  const bool full = pool_.misfit(to, move.vm, move.motive, to.admission.queued()).has_value();
   if (move.motive != Motive::overload)
     return full || any_deferred([&](const auto& other) { return other.move.to == move.to; });
   return full && (!to.use.leaving.empty() ||
@@ -178,8 +175,7 @@ void Moves::follow_deferred() {
         vm->second.actor.host() != deferred.from || context_.now > deferred.until + kPause)
       continue;
     if (!to->use.leaving.empty()) deferred.until = context_.now + kRoomAppears;
-    const bool fits = !to->admission.misfit(limits_for(deferred.move.motive, to->terms.admission),
-                                            pool_.need_of(deferred.move.vm));
+    const bool fits = !pool_.misfit(*to, deferred.move.vm, deferred.move.motive);
     if (context_.now < deferred.until && (!fits || is_blocked(deferred.move)))
       pool_.deferred.push_back(std::move(deferred));
     else
@@ -202,7 +198,8 @@ void Moves::follow(const Move& move) {
   auto why = why_stays({context_.now, pool_, move.vm, move.motive});
   if (!why) why = queue_.budget_spent();
   if (!why)
-    why = to.admission.refusal(limits_for(move.motive, to.terms.admission), pool_.need_of(move.vm));
+    why = to.admission.refusal(limits_for(move.motive, to.terms.admission), pool_.need_of(move.vm),
+                               bindings_of(pool_.vms.at(move.vm).binding()));
   if (why && move.motive == Motive::idle) return vms_.tell(move.vm, Declined{*why});
   if (why) return follow(Note{vm.host(), *why});
   if (to.terms.spare && Pool::needed_by(to) == 0) spares_.demanded();

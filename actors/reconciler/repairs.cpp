@@ -117,7 +117,7 @@ void Repairs::take_step(const VmRepair& vm, const RepairStep& step) {
   choose_definition(vm.id, step.host);
   if (step.action == RepairAction::start)
     return parts_.commands.take(input::StartAsked{vm.id, step.host});
-  parts_.commands.take(input::CreateAsked{vm.id, step.host, vm.name, vm.memory});
+  parts_.commands.take(input::CreateAsked{vm.id, step.host, vm.name, vm.memory, false, vm.binding});
 }
 
 // All other definitions count as old from now on. An inherited migration would forbid the start, if

@@ -6,6 +6,7 @@
 #include "actors/base/text.h"
 #include "actors/pool/memory.h"
 #include "actors/pool/start_checks.h"
+#include "actors/pool/start_room.h"
 
 namespace actors {
 
@@ -28,19 +29,34 @@ Kib memory_of_booting(const Pool& pool, const Host& host) {
   Kib out;
   for (const VmId& id : host.use.residents)
     if (pool.vms.at(id).actor.state() == VmState::unknown)
-      out += std::max(pool.vms.at(id).max_memory - host.load.memory(id), Kib{});
+      out += std::max(pool.vms.at(id).ordinary_memory() - host.load.memory(id), Kib{});
   return out;
 }
 
 // VMs that ran together before a power cut may have more memory than the host. If nemuri could not
 // make room for them, the free memory decides.
-bool has_room_for(const Pool& pool, const Host& host, const Start& start) {
-  const Kib promised = host.admission.promised().memory;
-  if (pool.memory_of(host) + promised <= host.terms.admission.max.memory) return true;
+bool may_overbook(const Pool& pool, const Host& host, const Start& start) {
   if (start.kind() != StartKind::autostart || !host.autostart.lacks_room || !host.actor.info())
     return false;
-  const Kib taken = host.load.memory() + memory_of_booting(pool, host) + promised;
+  const Kib taken =
+      host.load.memory() + memory_of_booting(pool, host) + host.admission.promised().memory;
   return taken + start.memory() <= host.actor.info()->memory;
+}
+
+void add_room(const Pool& pool, const Host& host, const Start& start, StartFacts& out) {
+  MemoryLedger ledger = pool.ledger_of(host);
+  host.admission.book_tickets(ledger);
+  const StartRoom room{std::move(ledger), start};
+  const bool fits = room.fits() || may_overbook(pool, host, start);
+  out.has_room = fits && (host.use.reclaimable == Kib{} || has_made_room(pool, host));
+  out.room_comes = fits || any_leaves(pool, host);
+  MemoryLedger without_vms = host.terms.admission.empty_ledger();
+  without_vms.book(pool.beyond_reserve(host));
+  out.fits_alone = room.fits_in(without_vms);
+  if (auto why = room.why_not_bound()) {
+    why->about = host.name().text;
+    out.full_budget = to_text(*why);
+  }
 }
 
 StartFacts::Host readiness(const Host& host) {
@@ -64,10 +80,7 @@ StartFacts start_facts(const Pool& pool, const Host& host, const VmId& vm) {
         StartFacts::OtherHost{*other, pool.connected(*other),
                               is_asked(pool, *other, vm) ? "" : why_it_may_run(pool, vm, *other)};
   out.why_not_boot = why_not_boot(pool, host, vm, start.kind());
-  const bool fits = has_room_for(pool, host, start);
-  out.has_room = fits && (host.use.reclaimable == Kib{} || has_made_room(pool, host));
-  out.fits_alone = start.memory() + pool.beyond_reserve(host) <= host.terms.admission.max.memory;
-  out.room_comes = fits || any_leaves(pool, host);
+  add_room(pool, host, start, out);
   out.hold = host.terms.stay.hold;
   return out;
 }
@@ -88,7 +101,8 @@ void VmCommands::take(const input::StopAsked& event) {
 }
 
 void VmCommands::take(const input::CreateAsked& event) {
-  want(event.host, event.vm, {StartKind::create, event.name, event.memory, event.by_client});
+  want(event.host, event.vm,
+       {StartKind::create, event.name, event.memory, event.by_client, event.binding});
 }
 
 void VmCommands::take(const input::StartAsked& event) {
@@ -119,7 +133,7 @@ void VmCommands::ask_hosts(const VmId& vm) {
 void VmCommands::take(const input::StatusRead& event) {
   Host* host = pool_.find(event.host);
   if (!host || !event.status || !host->starts.contains(event.vm)) return;
-  tell(*host, event.vm, SizeRead{event.status->max_memory});
+  tell(*host, event.vm, SizeRead{event.status->max_memory, event.status->binding});
 }
 
 // The twin may have ended a moment ago. So we look, and the hook asks again before it refuses.

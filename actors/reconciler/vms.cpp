@@ -97,7 +97,8 @@ void Vms::changed(const VmId& id, const Vm& known, const HostId& target,
   if (from == VmState::moving && !gone && vm.host() != host) renew_grace(id, vm);
   if (gone) return pool_.forget(id);
   if (change && change->asks_for_ticket())
-    tell_admission(HostId{vm.target()}, Asked{id, pool_.need_of(id), vm.motive()});
+    tell_admission(HostId{vm.target()},
+                   Asked{id, pool_.need_of(id), vm.motive(), pool_.vms.at(id).binding()});
 }
 
 // A grace is about the place that a person has chosen.

@@ -42,6 +42,10 @@ class Explainer {
       say(cost.clears_at ? "now" : "cost", cost);
     if (const auto next = host.actor.profile().next_cycle_at; next && !host.use.residents.empty())
       say("now", Reason{.code = ReasonCode::cycles_spent, .values = {(*next - now_).count()}});
+    for (const MemoryBudget& budget : pool_.ledger_of(host).special_budgets())
+      say("memory", Reason{.code = ReasonCode::memory_budget,
+                           .values = {budget.booked.count, budget.size.count},
+                           .detail = to_text(budget.id)});
     for (const VmId& vm : host.use.residents) {
       if (waits_for_memory(pool_.vms.at(vm)))
         say(pool_.name_of_vm(vm),

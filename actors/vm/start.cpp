@@ -28,6 +28,7 @@ StartStep Start::on(Instant now, const StartEvent& event) {
 
 StartStep Start::take(Instant /*now*/, const SizeRead& size) {
   memory_ = std::max(memory_, size.memory);
+  if (size.binding) binding_ = size.binding;
   return {};
 }
 
@@ -96,6 +97,9 @@ StartStep Start::wait_for_room(Instant now, const StartFacts& facts) {
   if (phase_ != StartPhase::no_room || facts.room_comes)
     enter(StartPhase::no_room, now + facts.hold + kLeavesWithin);
   if (now < until_ && facts.fits_alone) return wait({ReasonCode::start_needs_room});
+  if (!facts.full_budget.empty())
+    return {StartAction::lacks_room,
+            facts.full_budget + "; nemuri cannot make room, so stop a VM that uses this memory"};
   return {StartAction::lacks_room,
           "the host has too little free memory, and nemuri cannot make room; stop another VM or "
           "program there"};

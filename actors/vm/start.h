@@ -5,6 +5,7 @@
 #include <variant>
 
 #include "actors/base/reason.h"
+#include "actors/ports/binding.h"
 #include "actors/settings.h"
 
 namespace actors {
@@ -55,11 +56,13 @@ struct StartFacts {
   std::optional<OtherHost> may_run_on{};
   std::string why_not_boot{};  ///< about old definitions and saved memory
   bool has_room = false, fits_alone = false;
-  bool room_comes = false;  ///< VMs are on their way to other hosts, or guests give memory up
-  Duration hold{};          ///< of the VMs on the host
+  std::string full_budget{};  ///< why its huge pages or NUMA nodes have no room; empty: they have
+  bool room_comes = false;    ///< VMs are on their way to other hosts, or guests give memory up
+  Duration hold{};            ///< of the VMs on the host
 };
 struct SizeRead {  ///< only libvirt knows the size of a VM that is shut off
   Kib memory;
+  std::optional<ports::Binding> binding{};
 };
 struct StartAnswered {
   std::optional<reactor::Error> error;
@@ -89,14 +92,21 @@ class Start {
  public:
   Start() = default;
   /// `memory`: the VM's maximum; 0: not known yet.
-  Start(StartKind kind, std::string name, Kib memory = {}, bool by_client = false)
-      : kind_(kind), name_(std::move(name)), memory_(memory), by_client_(by_client) {}
+  Start(StartKind kind, std::string name, Kib memory = {}, bool by_client = false,
+        const std::optional<ports::Binding>& binding = {})
+      : kind_(kind),
+        name_(std::move(name)),
+        memory_(memory),
+        by_client_(by_client),
+        binding_(binding) {}
 
   StartStep on(reactor::Instant now, const StartEvent& event);
 
   StartKind kind() const { return kind_; }
   const std::string& name() const { return name_; }
-  Kib memory() const { return memory_; }
+  /// Without huge pages.
+  Kib memory() const { return ordinary_part(memory_, binding_); }
+  const std::optional<ports::Binding>& binding() const { return binding_; }
   /// A client of the libvirt socket makes the call, with its own flags, in the phase `starting`.
   bool by_client() const { return by_client_; }
   StartPhase phase() const { return phase_; }
@@ -108,7 +118,7 @@ class Start {
   static void fields(auto& archive, auto& self) {
     archive("kind", self.kind_)("name", self.name_)("memory_kib", self.memory_);
     archive("phase", self.phase_)("until", self.until_)("failing_since", self.failing_since_);
-    archive("waits", self.waits_)("by_client", self.by_client_);
+    archive("waits", self.waits_)("by_client", self.by_client_)("binding", self.binding_);
   }
 
  private:
@@ -130,6 +140,7 @@ class Start {
   std::string name_;
   Kib memory_;
   bool by_client_ = false;
+  std::optional<ports::Binding> binding_;
   StartPhase phase_ = StartPhase::wanted;
   reactor::Instant until_{};  ///< time limit of the phase
   std::optional<reactor::Instant> failing_since_;

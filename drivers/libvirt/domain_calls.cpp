@@ -170,8 +170,12 @@ Result<DomainStatus> look_up(const Conn& conn, const VmId& vm) {
   const Domain domain{conn, vm};
   if (domain.get() != nullptr && id_of(domain.get()) != vm)
     return Error{Errc::unreachable, on("looking at", vm) + ": the host answers with another VM"};
-  if (domain.get() != nullptr)
-    if (auto found = look(domain.get())) return std::move(*found);
+  if (auto found = domain.get() != nullptr ? look(domain.get()) : std::nullopt) {
+    const bool may_start = found->state == DomainState::shut_off;
+    if (auto facts = may_start ? read_facts(conn, vm, {}) : std::nullopt)
+      found->binding = std::move(facts->requirements.binding);
+    return *std::move(found);
+  }
   const int code = last_fault().code;
   const bool absent = code == VIR_ERR_NO_DOMAIN || code == VIR_ERR_INVALID_ARG;
   if (!absent) return unreachable(on("looking at", vm));

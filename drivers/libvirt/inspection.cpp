@@ -1,22 +1,21 @@
 #include "drivers/libvirt/inspection.h"
 
-#include <libvirt/virterror.h>
-
 #include <algorithm>
 #include <array>
+#include <map>
 #include <optional>
 
 #include "actors/base/text.h"
+#include "drivers/libvirt/cpu_calls.h"
 #include "drivers/libvirt/domain_calls.h"
 #include "drivers/libvirt/mapping.h"
 #include "drivers/xml/capabilities_xml.h"
+#include "drivers/xml/cpu_xml.h"
 
 namespace drivers::libvirt {
 
 using actors::Kib;
 using actors::VmId;
-using actors::ports::CpuFit;
-using actors::ports::CpuVerdict;
 using actors::ports::DefinedDomain;
 using actors::ports::FreePages;
 using actors::ports::GuestCpu;
@@ -97,40 +96,39 @@ HostCapabilities inspect_host(const Conn& conn, const xml::Capabilities& capabil
   return out;
 }
 
+// Finds the comparable model of each running CPU only once, because that takes several calls.
+class CpuModels {
+ public:
+  explicit CpuModels(const Conn& conn) : conn_(conn) {}
+
+  std::optional<GuestCpu> of(const GuestCpu& running) {
+    const actors::CpuId id = running.of_host
+                                 ? running.id
+                                 : xml::with_features(running, xml::required_features(running)).id;
+    if (!models_.contains(id) && models_.size() < actors::ports::kMaxCpus)
+      models_.emplace(id, comparable_cpu(conn_, running));
+    return models_.contains(id) ? models_.at(id) : std::nullopt;
+  }
+
+ private:
+  const Conn& conn_;
+  std::map<actors::CpuId, std::optional<GuestCpu>> models_;
+};
+
 void read_vms(const Conn& conn, const std::vector<VmId>& vms, const std::string& host_cpu,
               Inspection& into) {
   Budget budget;
+  CpuModels models{conn};
   for (const VmId& vm : vms) {
     if (budget.is_spent()) return;
     auto read = read_facts(conn, vm, host_cpu);
     if (!read || !budget.admits(read->requirements)) continue;
+    auto cpu = read->cpu ? models.of(*read->cpu) : std::nullopt;
+    read->requirements.cpu = cpu ? std::optional{cpu->id} : std::nullopt;
     into.vms.push_back(std::move(read->requirements));
-    if (!read->cpu || std::ranges::count(into.cpus, read->cpu->id, &GuestCpu::id) > 0) continue;
-    if (into.cpus.size() < actors::ports::kMaxCpus) into.cpus.push_back(*std::move(read->cpu));
+    if (cpu && std::ranges::count(into.cpus, cpu->id, &GuestCpu::id) == 0)
+      into.cpus.push_back(*std::move(cpu));
   }
-}
-
-// Compares a guest's CPU model with the CPUs that QEMU offers on this host. A host's CPU
-// (`of_host`) is compared with the physical CPU instead. It has features that QEMU never offers, so
-// the first comparison would always fail.
-int compared(const Conn& conn, const GuestCpu& cpu) {
-  constexpr unsigned kSayWhy = VIR_CONNECT_COMPARE_CPU_FAIL_INCOMPATIBLE;
-  if (cpu.of_host) return virConnectCompareCPU(conn.get(), cpu.xml.c_str(), kSayWhy);
-  return virConnectCompareHypervisorCPU(conn.get(), nullptr, cpu.arch.c_str(), nullptr,
-                                        cpu.virt.c_str(), cpu.xml.c_str(), kSayWhy);
-}
-
-CpuVerdict compare(const Conn& conn, const GuestCpu& cpu) {
-  CpuVerdict out{cpu.id, CpuFit::unknown, {}};
-  switch (compared(conn, cpu)) {
-    case VIR_CPU_COMPARE_IDENTICAL: out.fit = CpuFit::identical; return out;
-    case VIR_CPU_COMPARE_SUPERSET: out.fit = CpuFit::superset; return out;
-    default: break;
-  }
-  const Fault fault = last_fault();
-  if (fault.code == VIR_ERR_CPU_INCOMPATIBLE) out.fit = CpuFit::incompatible;
-  out.why = fault.text;
-  return out;
 }
 
 }  // namespace
@@ -145,7 +143,8 @@ Result<Inspection> inspect(const Conn& conn, const InspectCall& call) {
   out.capabilities = inspect_host(conn, *capabilities);
   read_vms(conn, call.vms, capabilities->cpu, out);
   for (const GuestCpu& cpu : call.cpus)
-    out.fits.push_back(compare(conn, cpu));
+    out.fits.push_back(compare_cpu(conn, cpu));
+  if (call.baseline_of) out.baseline = baseline_cpu(conn, *call.baseline_of);
   if (virConnectIsAlive(conn.get()) == 1) return out;
   return failed(Errc::unreachable, "probing the host", last_fault(),
                 "nemuri asks again after it has reconnected");

@@ -62,6 +62,10 @@ bool good(const HostFacts& facts) {
   if (const auto& all = facts.witnesses;
       all && (all->size() > actors::ports::Witness::kMax || !std::ranges::all_of(*all, is_witness)))
     return false;
+  if (const auto& layout = facts.memory_layout;
+      layout && layout->pools.size() > actors::ports::MemoryLayout::kMaxPools)
+    return false;
+  if (facts.cpu_kind && !is_text(*facts.cpu_kind)) return false;
   const auto is_mount = [](const auto& one) { return is_text(one.first) && is_text(one.second); };
   if (const auto& all = facts.lost_mounts;
       all && (all->size() > HostFacts::kMaxLostMounts || !std::ranges::all_of(*all, is_mount)))

@@ -54,6 +54,10 @@ void Migrator::begin(std::size_t vm, std::size_t source, std::size_t target,
     return done(Error{Errc::refused, what + "the target does not answer"});
   if (cut_.contains(source) || cut_.contains(target))
     return done(Error{Errc::outcome_unknown, what + "no connection to the target"});
+  if (world_.cpu_needed(source, vm) > world_.hosts()[target].model.cpu_generation)
+    return done(Error{Errc::refused, what + "guest CPU doesn't match specification"});
+  if (!world_.has_huge_pages_for(target, vm))
+    return done(Error{Errc::refused, what + "unable to map backing store for guest RAM"});
   Move move{
       .vm = vm, .source = source, .target = target, .method = method, .done = std::move(done)};
   move.postcopy = method.mode == MigrationMode::postcopy;

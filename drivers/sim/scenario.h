@@ -9,6 +9,7 @@
 #include <variant>
 #include <vector>
 
+#include "actors/ports/binding.h"
 #include "actors/settings.h"
 #include "drivers/config/config.h"
 
@@ -64,6 +65,11 @@ struct HostModel {
   bool s3 = true;        ///< false: it can only power off; the two times are then shutdown and boot
   bool alarm = true;     ///< its clock can switch it on
   bool bmc_uuid = true;  ///< its BMC reports the host's system UUID
+  /// A later generation has all features of an earlier one. 0: the scenario knows no CPU models.
+  std::int64_t cpu_generation = 0;
+  std::optional<actors::ports::MemoryLayout> layout{};  ///< none: one node, and no huge pages
+
+  actors::Kib huge_pages() const { return layout ? layout->huge_pages() : actors::Kib{}; }
 };
 
 struct LoadStep {
@@ -110,6 +116,16 @@ constexpr auto names(BalloonModel) {
   return std::array{"plain"sv, "autodeflate"sv, "none"sv, "ignores"sv, "lies"sv};
 }
 
+enum class CpuMode {
+  host_passthrough,  ///< virt-install's default: it always has the CPU of the host where it runs
+  host_model,        ///< it keeps the CPU of the host where it booted
+  common             ///< a model that all hosts can run, as `nemuri doctor` prints it
+};
+constexpr auto names(CpuMode) {
+  using namespace std::string_view_literals;
+  return std::array{"host-passthrough"sv, "host-model"sv, "common"sv};
+}
+
 struct VmModel {
   std::string name;
   actors::HostId on;
@@ -127,6 +143,8 @@ struct VmModel {
   std::int64_t fill_bytes_s = 0;     ///< how fast its cache grows; 0: at once
   BalloonModel balloon = BalloonModel::plain;
   bool had_balloon = false;  ///< an earlier controller has begun to take its memory
+  CpuMode cpu = CpuMode::host_passthrough;
+  std::optional<actors::ports::Binding> binding{};
 };
 
 enum class FaultKind {

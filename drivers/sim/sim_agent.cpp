@@ -135,6 +135,9 @@ void SimAgent::put_info() {
                            .machine = model().plan.name.text,
                            .can_suspend = model().s3,
                            .link_mbit = shared_.migrator.link().bytes_s / 125'000}}};
+  info.facts->memory_layout = model().layout;
+  if (model().cpu_generation > 0)
+    info.facts->cpu_kind = "generation " + std::to_string(model().cpu_generation);
   info.facts->witnesses = {{{.address = "192.0.2.1", .port = 53}}};  // the gateway
   if (meets(FaultKind::storage_lost))
     info.facts->lost_mounts = {{{kShare, "it is no longer mounted"}}};

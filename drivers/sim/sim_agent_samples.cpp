@@ -58,16 +58,16 @@ void SimAgent::send_sample() {
   const std::int64_t dt_ms = before ? (now - *before).count() : 1;
   std::vector<VmSample> vms = vm_samples(host, dt_ms);
   if (!before) return;
-  HostSample sample{
-      .host = name(),
-      .boot = boot_,
-      .seq = ++seq_,
-      .revision = revision_,
-      .t = boottime(),
-      .wall = wall_clock(),
-      .dt = Duration{dt_ms},
-      .use = {.cpu = mcores(spent, dt_ms), .memory = shared_.world.own_memory() - breath(seq_)},
-      .vms = std::move(vms)};
+  HostSample sample{.host = name(),
+                    .boot = boot_,
+                    .seq = ++seq_,
+                    .revision = revision_,
+                    .t = boottime(),
+                    .wall = wall_clock(),
+                    .dt = Duration{dt_ms},
+                    .use = {.cpu = mcores(spent, dt_ms),
+                            .memory = shared_.world.own_memory(host_) - breath(seq_)},
+                    .vms = std::move(vms)};
   for (const VmSample& vm : sample.vms)
     sample.use.memory += vm.use.memory;
   sample.use.memory = std::max(sample.use.memory, breath(seq_));
@@ -157,7 +157,7 @@ void SimAgent::manage_memory(const Host& host) {
   if (const std::int64_t quiet = quiet_s_++;
       quiet > 0 && ((quiet > kSeldomS && quiet % kSeldomS != 0) || !manages_memory_))
     return;
-  Kib available = model().memory - shared_.world.own_memory();
+  Kib available = model().memory - shared_.world.own_memory(host_);
   std::vector<actors::agent::GuestReading> guests;
   guests.reserve(counters_.size());
   manages_memory_ = memory_.is_active();

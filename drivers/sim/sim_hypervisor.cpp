@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "actors/base/text.h"
 #include "reactor/invariant.h"
 
 namespace drivers::sim {
@@ -58,6 +59,27 @@ bool may_change_snapshots(const DomainStatus& look) {
   return look.state != actors::ports::DomainState::absent && look.job == actors::ports::Job::none;
 }
 
+// The XML of a simulated CPU is the number of its generation.
+actors::ports::GuestCpu cpu_of(std::int64_t generation, CpuMode mode) {
+  const bool of_host = mode == CpuMode::host_passthrough;
+  const std::string xml = std::to_string(generation);
+  return {{(of_host ? "host-" : "model-") + xml}, "kvm", "x86_64", xml, of_host};
+}
+
+actors::ports::CpuVerdict verdict_on(const actors::ports::GuestCpu& cpu, const HostModel& host) {
+  using actors::ports::CpuFit;
+  const std::int64_t needed = actors::to_number(cpu.xml).value_or(0);
+  if (host.cpu_generation < needed)
+    return {cpu.id, CpuFit::incompatible, "Host CPU does not provide required features"};
+  return {cpu.id, host.cpu_generation == needed ? CpuFit::identical : CpuFit::superset, {}};
+}
+
+std::vector<actors::ports::FreePages> page_sizes_of(const HostModel& host) {
+  if (!host.layout) return {};
+  const actors::Kib size = host.layout->default_page_size;
+  return {{size, host.huge_pages().count / std::max<std::int64_t>(size.count, 1)}};
+}
+
 }  // namespace
 
 std::string definition_of(const VmId& vm) {
@@ -73,7 +95,7 @@ actors::ports::VmRequirements requirements_of(const VmId& vm, const VmModel& mod
           .arch = "x86_64",
           .machine = "pc",
           .cpu = {},
-          .page_sizes = {},
+          .binding = model.binding,
           .blockers = {},
           .labels = model.labels,
           .balloon = model.balloon == BalloonModel::none          ? BalloonKind::none
@@ -311,23 +333,33 @@ void SimHypervisor::restore_snapshots(const HostId& host, const VmId& vm, const 
   });
 }
 
-// All hosts offer the same CPU and machine types.
+// All hosts offer the same machine types.
 void SimHypervisor::inspect(const InspectCall& call, Done<Inspection> done) {
   ask(call.host, kLibvirtAnswers, std::move(done),
       [this, call](std::size_t place) -> Result<Inspection> {
-        const actors::Kib memory = world_.hosts()[place].model.memory;
+        const HostModel& host = world_.hosts()[place].model;
         Inspection out;
         out.capabilities = {.libvirt_version = 9'000'000,
                             .qemu_version = upgraded_.contains(place) ? 10'000'000 : 7'002'000,
                             .uuid = call.host.text,
-                            .memory = memory,
-                            .free = memory,
+                            .memory = host.memory,
+                            .free = host.memory,
                             .guests = {{"kvm", "x86_64", {"pc"}}},
-                            .huge_pages = {},
+                            .huge_pages = page_sizes_of(host),
                             .defined = {}};
-        for (const VmId& vm : call.vms)
-          if (const auto known = world_.find(vm); known && world_.domain(place, *known))
-            out.vms.push_back(requirements_of(vm, world_.vms()[*known].model));
+        for (const VmId& vm : call.vms) {
+          const auto known = world_.find(vm);
+          if (!known || !world_.domain(place, *known)) continue;
+          const VmModel& model = world_.vms()[*known].model;
+          out.vms.push_back(requirements_of(vm, model));
+          if (host.cpu_generation == 0) continue;
+          const auto cpu = cpu_of(world_.cpu_needed(place, *known), model.cpu);
+          out.vms.back().cpu = cpu.id;
+          if (std::ranges::count(out.cpus, cpu.id, &actors::ports::GuestCpu::id) == 0)
+            out.cpus.push_back(cpu);
+        }
+        for (const actors::ports::GuestCpu& cpu : call.cpus)
+          out.fits.push_back(verdict_on(cpu, host));
         return out;
       });
 }

@@ -94,7 +94,8 @@ World::World(reactor::Scheduler& loop, const Scenario& scenario)
     vms_.push_back({.model = model,
                     .id = model.id.value_or(vm_id(vm)),
                     .tape = LoadTape{loads.branch(vm)},
-                    .on = {host}});
+                    .on = {host},
+                    .booted_with = hosts_[host].model.cpu_generation});
     hosts_[host].domains.push_back({.vm = vm, .domain_id = ++runs_});
     define(host, vm);
     follow_load(vm);
@@ -174,7 +175,8 @@ actors::ports::DomainStatus World::look(std::size_t host, std::size_t vm) const 
           .vcpus = static_cast<std::int32_t>(model.vcpus),
           .max_memory = model.memory,
           .paused_on = paused_on,
-          .io_error = here && here->io_error ? std::optional{true} : std::nullopt};
+          .io_error = here && here->io_error ? std::optional{true} : std::nullopt,
+          .binding = here ? std::nullopt : model.binding};
 }
 
 const Host& World::counted(std::size_t host) {
@@ -281,11 +283,21 @@ void World::appear(std::size_t host, std::size_t vm, DomainState state) {
 
 void World::begin(std::size_t host, std::size_t vm) {
   vms_[vm].lost = false;
+  vms_[vm].booted_with = hosts_[host].model.cpu_generation;
   vms_[vm].memory.boot(vms_[vm].model);
   if (hosts_[host].defined.contains(vm)) hosts_[host].defined.at(vm).outdated = false;
   appear(host, vm, DomainState::running);
   set_state(host, vm, DomainState::running, false);
   announce(host, vm, actors::ports::DomainEvent::started);
+}
+
+std::int64_t World::cpu_needed(std::size_t host, std::size_t vm) const {
+  switch (vms_[vm].model.cpu) {
+    case CpuMode::host_passthrough: return hosts_[host].model.cpu_generation;
+    case CpuMode::host_model: return vms_[vm].booted_with;
+    case CpuMode::common: break;
+  }
+  return 0;
 }
 
 void World::set_state(std::size_t host, std::size_t vm, DomainState state, bool job) {

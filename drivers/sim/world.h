@@ -97,6 +97,7 @@ struct Vm {
   /// The snapshots that libvirt knows. An owner who moves the VM takes them along.
   actors::ports::VmSnapshots snapshots = actors::ports::VmSnapshots(model.has_snapshot ? 1 : 0);
   GuestMemory memory{model};
+  std::int64_t booted_with = 0;  ///< the CPU generation of the host where it booted
 
   bool runs_nowhere() const { return lost || wish == Wish::off; }
   // These three return bytes.
@@ -154,8 +155,15 @@ class World {
   /// The guest needs this much memory from now on.
   void need(std::size_t vm, const NeedStep& step);
   /// What the VM's QEMU uses on each host that has it, and what a host uses for itself.
-  Kib resident(std::size_t vm) const { return vms_[vm].memory.touched() + qemu_memory_; }
-  Kib own_memory() const { return own_memory_; }
+  Kib resident(std::size_t vm) const {
+    return ordinary_part(vms_[vm].memory.touched(), vms_[vm].model.binding) + qemu_memory_;
+  }
+  /// What the host uses without any VM. Linux counts all huge pages as used.
+  Kib own_memory(std::size_t host) const { return own_memory_ + hosts_[host].model.huge_pages(); }
+  /// The CPU generation that the VM needs while it runs on this host.
+  std::int64_t cpu_needed(std::size_t host, std::size_t vm) const;
+  /// False if QEMU would not get the VM's huge pages on this host.
+  bool has_huge_pages_for(std::size_t host, std::size_t vm) const;
 
   // What libvirtd and QEMU do.
   void set_balloon(std::size_t vm, Kib size);
@@ -212,6 +220,7 @@ class World {
   void stir(std::size_t vm);
   void run_guests();
   void kill_if_full(std::size_t host);
+  bool is_on_full_node(std::size_t host, std::size_t vm) const;
   void forget_ends(std::size_t host);
   void set_power(std::size_t host, HostPower power);
   void set_power_after(Duration delay, std::size_t host, HostPower power);

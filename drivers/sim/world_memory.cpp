@@ -65,16 +65,50 @@ void World::run_guests() {
   }
 }
 
-// Linux kills the largest process. Hosts have no swap space, and a VM that arrives takes all its
-// memory at once.
+bool World::has_huge_pages_for(std::size_t host, std::size_t vm) const {
+  const auto pages_of = [this](std::size_t one) {
+    const auto& binding = vms_[one].model.binding;
+    return binding ? binding->huge_pages() : Kib{};
+  };
+  if (pages_of(vm) == Kib{}) return true;
+  Kib wanted = pages_of(vm);
+  for (const Domain& domain : hosts_[host].domains)
+    wanted += pages_of(domain.vm);
+  return wanted <= hosts_[host].model.huge_pages();
+}
+
+// Only the VMs that are bound to the same nodes count. Other VMs use the memory that is left.
+bool World::is_on_full_node(std::size_t host, std::size_t vm) const {
+  const auto nodes_of = [this](std::size_t one) {
+    const auto& binding = vms_[one].model.binding;
+    const bool is_bound = binding && !binding->memory.empty() && !binding->memory[0].page_size;
+    return is_bound ? binding->memory[0].nodes : actors::ports::NumaNodes{};
+  };
+  const auto& layout = hosts_[host].model.layout;
+  const actors::ports::NumaNodes nodes = nodes_of(vm);
+  if (!layout || nodes.empty()) return false;
+  Kib left;
+  for (const actors::ports::PagePool& pool : layout->pools)
+    if (pool.page_size == Kib{} && std::ranges::count(nodes, pool.node) > 0) left += pool.size;
+  for (const Domain& domain : hosts_[host].domains)
+    if (nodes_of(domain.vm) == nodes) left -= resident(domain.vm);
+  return left < Kib{};
+}
+
+// Linux kills the largest process of a full host or NUMA node. Hosts have no swap space, and a VM
+// that arrives takes all its memory at once.
 void World::kill_if_full(std::size_t host) {
-  Kib used = own_memory_;
+  Kib used = own_memory(host);
+  for (const Domain& domain : hosts_[host].domains)
+    used += resident(domain.vm);
+  const bool is_full = used > hosts_[host].model.memory;
+  if (!is_full && !hosts_[host].model.layout) return;
   std::optional<std::size_t> largest;
   for (const Domain& domain : hosts_[host].domains) {
-    used += resident(domain.vm);
-    if (!domain.job && (!largest || resident(domain.vm) > resident(*largest))) largest = domain.vm;
+    const bool is_candidate = !domain.job && (is_full || is_on_full_node(host, domain.vm));
+    if (is_candidate && (!largest || resident(domain.vm) > resident(*largest))) largest = domain.vm;
   }
-  if (used <= hosts_[host].model.memory || !largest) return;
+  if (!largest) return;
   ++totals_.sla.killed;
   wish(*largest, Wish::off);
   end(host, *largest, actors::ports::ShutoffReason::crashed);

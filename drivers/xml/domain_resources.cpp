@@ -7,6 +7,7 @@
 #include <set>
 
 #include "actors/base/text.h"
+#include "drivers/xml/amounts.h"
 #include "drivers/xml/node_text.h"
 
 namespace drivers::xml {
@@ -29,13 +30,10 @@ std::string folder_of(const std::string& path) {
   return of_libvirt ? "" : std::filesystem::path{path}.parent_path().string();
 }
 
-// A set reads like "0-7,^5,12". Linux numbers CPUs and NUMA nodes without gaps.
+// Linux numbers CPUs and NUMA nodes without gaps.
 std::string highest_in(const std::string& set) {
-  std::int64_t highest = 0;
-  std::istringstream ranges{set};
-  for (std::string range; std::getline(ranges, range, ',');)
-    highest = std::max(highest, actors::to_number(range.substr(range.find('-') + 1)).value_or(0));
-  return std::to_string(highest);
+  const auto numbers = numbers_in(set);
+  return std::to_string(numbers.empty() ? 0 : *numbers.rbegin());
 }
 std::string last_cpu(const std::string& set) {
   return "/sys/devices/system/cpu/cpu" + highest_in(set);

@@ -1,8 +1,6 @@
 #include "drivers/xml/domain_xml.h"
 
 #include <fmt/format.h>
-#include <openssl/evp.h>
-#include <openssl/sha.h>
 
 #include <algorithm>
 #include <array>
@@ -11,9 +9,11 @@
 #include <pugixml.hpp>
 
 #include "actors/base/text.h"
+#include "drivers/xml/amounts.h"
+#include "drivers/xml/binding_xml.h"
+#include "drivers/xml/cpu_xml.h"
 #include "drivers/xml/labels_xml.h"
 #include "drivers/xml/node_text.h"
-#include "reactor/invariant.h"
 
 namespace drivers::xml {
 
@@ -21,7 +21,6 @@ namespace {
 
 using namespace std::string_view_literals;
 using actors::as_name;
-using actors::CpuId;
 using actors::Kib;
 using actors::ports::Blocker;
 using actors::ports::BlockerKind;
@@ -31,22 +30,12 @@ using pugi::xml_node;
 
 constexpr std::int64_t kHugestKib = 1024LL * 1024;
 
-std::int64_t kib(const xml_node& amount, const char* number) {
-  const std::string_view unit = amount.attribute("unit").as_string("KiB");
-  const std::int64_t count = pugi::xml_text{amount.text()}.as_llong(0);
-  const std::int64_t size = *number != '\0' ? amount.attribute(number).as_llong(0) : count;
-  const std::size_t prefix = "kKmMgGtT"sv.find(unit.substr(0, 1));
-  const std::int64_t factor = prefix == unit.npos ? 1 : std::int64_t{1} << (prefix / 2 * 10);
-  const auto bounded = std::clamp(size, std::int64_t{0}, actors::kMaxAmount / factor) * factor;
-  return prefix == unit.npos ? bounded / 1024 : bounded;
-}
-
 // Without <memory>, libvirt sums the NUMA cells.
 Kib memory_of(const xml_node& domain) {
-  std::int64_t sum = kib(domain.child("memory"), "");
+  std::int64_t sum = kib(domain.child("memory"), "").count;
   if (sum > 0) return {sum};
   for (const xml_node& cell : domain.child("cpu").child("numa").children("cell"))
-    sum = std::min(sum + kib(cell, "memory"), actors::kMaxAmount);
+    sum = std::min(sum + kib(cell, "memory").count, actors::kMaxAmount);
   return {sum};
 }
 
@@ -167,11 +156,9 @@ bool has_memory_in_file(const xml_node& domain) {
 void read_memory(const xml_node& domain, VmRequirements& into) {
   const xml_node backing = domain.child("memoryBacking");
   const xml_node pages = backing.child("hugepages");
-  for (const xml_node& page : pages.children("page"))
-    into.page_sizes.push_back({kib(page, "size")});
-  if (pages && into.page_sizes.empty()) into.page_sizes.push_back({});
-  const bool gigantic = std::ranges::any_of(
-      into.page_sizes, [](const Kib& size) { return size.count >= kHugestKib; });
+  into.binding = read_binding(domain, into.memory);
+  const bool gigantic =
+      pages.find_child([](const xml_node& page) { return kib(page, "size").count >= kHugestKib; });
   if (gigantic)
     into.blockers.push_back(
         blocker(BlockerKind::gigantic_pages, "huge pages of 1 GiB or more: no postcopy"));
@@ -248,23 +235,11 @@ void read_blockers(const xml_node& domain, VmRequirements& into) {
 // Shortens the lists, because the controller keeps them for each VM, and a host can report
 // thousands of VMs. Some ties of each kind remain, which is enough to keep the VM from moving.
 void keep_short(VmRequirements& requirements) {
-  constexpr std::size_t kMaxOfAKind = 4, kMaxSizes = 16;
+  constexpr std::size_t kMaxOfAKind = 4;
   std::map<BlockerKind, std::size_t> seen;
   std::erase_if(requirements.blockers,
                 [&](const Blocker& one) { return ++seen[one.kind] > kMaxOfAKind; });
-  requirements.page_sizes.resize(std::min(requirements.page_sizes.size(), kMaxSizes));
   requirements = VmRequirements{requirements};  // a copy has no spare capacity
-}
-
-std::string digest_of(const std::string& text) {
-  std::array<unsigned char, SHA256_DIGEST_LENGTH> sum{};
-  INVARIANT(EVP_Digest(text.data(), text.size(), sum.data(), nullptr, EVP_sha256(), nullptr) == 1);
-  return fmt::format("{:02x}", fmt::join(sum, ""));
-}
-
-// All hosts share these ids. So no host must be able to invent a CPU with the id of another one.
-CpuId id_of(const GuestCpu& cpu) {
-  return {digest_of(cpu.virt + '\0' + cpu.arch + '\0' + cpu.xml + (cpu.of_host ? 'h' : 'g'))};
 }
 
 // In modes host-passthrough and maximum, the VM's XML names no CPU model, so `host_cpu` is used.
@@ -275,11 +250,9 @@ std::optional<GuestCpu> read_cpu(const xml_node& domain, const VmRequirements& r
   const bool of_host = mode == "host-passthrough" || mode == "maximum";
   if (!node || (of_host ? host_cpu.empty() : !node.child("model"))) return std::nullopt;
   constexpr std::size_t kMax = 16 << 10;
-  GuestCpu cpu{
-      {}, requirements.virt, requirements.arch, of_host ? host_cpu : text_of(node), of_host};
-  if (cpu.xml.size() > kMax) return std::nullopt;
-  cpu.id = id_of(cpu);
-  return cpu;
+  std::string xml = of_host ? host_cpu : text_of(node);
+  if (xml.size() > kMax) return std::nullopt;
+  return make_cpu(requirements.virt, requirements.arch, std::move(xml), of_host);
 }
 
 // The agent of a host that returns starts a VM with `manage=no` without asking the controller.

@@ -196,6 +196,11 @@ drivers::sim::HostModel& World::hardware(Name host) {
                             [](const auto& one) { return one.plan.name.text; });
 }
 
+void World::enable_oom_killer() {
+  REQUIRE_FALSE(run_->models.has_value());
+  run_->scenario.oom_killer = true;
+}
+
 drivers::sim::Models& World::models() const {
   if (!run_->models) run_->build_models();
   return *run_->models;
@@ -250,6 +255,11 @@ void World::define(Name vm, Name host, std::int64_t gib) {
     sim().wish(sim().add_vm(vm_id(vm), {.name = vm, .memory = {gib << 20}}), Wish::off);
   sim().define(host_at(host), vm_at(vm));
   sim().announce(host_at(host), vm_at(vm), DomainEvent::changed);
+}
+
+void World::define(const drivers::sim::VmModel& model) {
+  sim().wish(sim().add_vm(vm_id(model.name), model), Wish::off);
+  define(model.name, model.on.text);
 }
 
 void World::add(Name vm, Name host, std::int64_t mcores, std::int64_t gib) {

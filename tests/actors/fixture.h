@@ -45,6 +45,8 @@ class World {
 
   /// Change the hardware before you do anything else.
   drivers::sim::HostModel& hardware(Name host);
+  /// Lets a full host or NUMA node kill a VM. Call it before you do anything else, too.
+  void enable_oom_killer();
   HostQuirks& host(Name host);
   VmQuirks& vm(Name vm);
 
@@ -68,6 +70,8 @@ class World {
   /// Defines the VM on the host, and starts it.
   void add(Name vm, Name host, std::int64_t mcores = 50, std::int64_t gib = 2);
   void define(Name vm, Name host, std::int64_t gib = 2);
+  /// Defines the VM on its host `on`. A later add() or start keeps this model.
+  void define(const drivers::sim::VmModel& model);
   void load(Name vm, std::int64_t mcores) { sim().want(vm_at(vm), mcores * 1'000); }
   void load_all(std::int64_t mcores) {
     for (const auto& one : sim().vms())

@@ -77,7 +77,7 @@ TEST_CASE("memory: a VM with shared memory stays while its migration would overf
   CHECK(only<Note>(bench.relief_of(kFirst)).why.code == ReasonCode::source_full);
   bench.resident(kFirst, 7 << 10);  // not measured
   CHECK(why_source_keeps(bench.pool, vm_id("a")));
-  shares("a").page_sizes = {Kib{2'048}};
+  shares("a").binding = ports::Binding{{{.size = {7 << 20}, .page_size = Kib{2'048}}}};
   CHECK_FALSE(why_source_keeps(bench.pool, vm_id("a")));
 }
 

@@ -138,8 +138,29 @@ const std::vector<Case> kCases{
     {"CPU", [](Pair& p) { p.fit = {{"c1"}, CpuFit::incompatible, "no svm"}; }, Check::cpu,
      Severity::no, "no svm"},
     {"CPU unknown", [](Pair& p) { p.fit.reset(); }, Check::cpu, Severity::warning, "not known"},
-    {"passthrough", [](Pair& p) { p.cpu.of_host = true; }, Check::cpu, Severity::warning,
+    {"passthrough", [](Pair& p) { p.cpu.of_host = true; }, Check::way_back, Severity::warning,
      "exactly the CPU of h1"},
+    {"passthrough, by the kinds of CPU",
+     [](Pair& p) {
+       p.cpu.of_host = true;
+       p.fit.reset();
+       p.source_info.facts->cpu_kind = "AuthenticAMD 23/1/2";
+       facts(p).cpu_kind = "AuthenticAMD 23/49/0";
+     },
+     Check::way_back, Severity::warning, "could not return"},
+    {"larger than its NUMA node",
+     [](Pair& p) {
+       p.vm.binding = ports::Binding{{{.size = p.vm.memory, .nodes = {1}}}};
+       facts(p).memory_layout = ports::MemoryLayout{{{0, {}, {15 * kGib}}, {1, {}, {kGib}}}};
+     },
+     Check::memory_kind, Severity::no, "memory on NUMA node 1 of h2"},
+    {"another default size of huge pages",
+     [](Pair& p) {
+       p.vm.binding = ports::Binding{{{.size = p.vm.memory, .page_size = Kib{}}}};
+       p.source_info.facts->memory_layout = ports::MemoryLayout{{{0, {kGib}, {4 * kGib}}}, {kGib}};
+       facts(p).memory_layout = ports::MemoryLayout{{{0, {2'048}, {4 * kGib}}}, {2'048}};
+     },
+     Check::memory_kind, Severity::no, "on h2 they would have 2048 KiB"},
     {"no userfaultfd", [](Pair& p) { facts(p).userfaultfd = Userfaultfd::none; },
      Check::userfaultfd, Severity::precopy, "has no userfaultfd"},
     {"userfaultfd for root", [](Pair& p) { facts(p).userfaultfd = Userfaultfd::root; },
@@ -152,13 +173,13 @@ const std::vector<Case> kCases{
      Check::userfaultfd, Severity::precopy, "only root"},
     {"2 MiB pages: none",
      [](Pair& p) {
-       p.vm.page_sizes = {{2'048}};
+       p.vm.binding = ports::Binding{{{.size = p.vm.memory, .page_size = Kib{2'048}}}};
        p.target.huge_pages.clear();
      },
      Check::memory_kind, Severity::no, "no huge pages of 2048 KiB"},
     {"2 MiB pages: few",
      [](Pair& p) {
-       p.vm.page_sizes = {{0}};
+       p.vm.binding = ports::Binding{{{.size = p.vm.memory, .page_size = Kib{}}}};
        p.target.huge_pages[0].free = 12;
      },
      Check::memory_kind, Severity::warning, "12 huge pages of 2048 KiB free, the VM needs 1024"},

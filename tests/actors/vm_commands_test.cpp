@@ -13,15 +13,21 @@ namespace {
 
 constexpr Kib kTwoGib{2 * 1024 * 1024};
 
-/// Each host has room for two VMs. `a` and `b` run on h1, and the other hosts sleep.
-World small_hosts(int hosts, std::vector<VmRule> rules = {}) {
+/// Each host has room for two VMs, beside its huge pages. `a` and `b` run on h1, and the other
+/// hosts sleep.
+World small_hosts(int hosts, std::vector<VmRule> rules = {}, Kib huge_pages = {}) {
   Settings settings{.rules = std::move(rules)};
   settings.power.wake_test = WakeTestMode::off;
   for (int n = 1; n <= hosts; ++n)
     settings.hosts.push_back({.name = {"h" + std::to_string(n)}, .wake_methods = {"wol"}});
   World world{settings};
-  for (const HostConfig& host : settings.hosts)
-    world.hardware(host.name.text).memory = {5 * 1024 * 1024};
+  const Kib ordinary{5 * 1024 * 1024};
+  for (const HostConfig& host : settings.hosts) {
+    drivers::sim::HostModel& hardware = world.hardware(host.name.text);
+    hardware.memory = ordinary + huge_pages;
+    if (huge_pages > Kib{})
+      hardware.layout = ports::MemoryLayout{{{0, {}, ordinary}, {0, {2'048}, huge_pages}}, {2'048}};
+  }
   world.add("a", "h1", 50);
   world.add("b", "h1", 50);
   world.run(1min);
@@ -129,11 +135,7 @@ TEST_CASE("start: if other programs leave no room for the VM, no VM moves away i
 }
 
 TEST_CASE("start: huge pages do not count as other programs, even after their VM has stopped") {
-  World world = small_hosts(2);
-  ports::Inspection inspection{.capabilities = *world.seen("h1").capabilities.last()};
-  inspection.vms = {{.vm = vm_id("stopped"), .page_sizes = {Kib{2'048}}}};
-  world.give(input::Inspected{{"h1"}, inspection});
-  world.host("h1").programs = {4 * 1024 * 1024};
+  World world = small_hosts(2, {}, {4 * 1024 * 1024});
   world.run(5s);
   start_third_on_h1(world);
   world.run(5min);

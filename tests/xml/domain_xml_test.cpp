@@ -68,7 +68,9 @@ TEST_CASE("domain XML: impossible amounts of memory: within bounds") {
   const auto size_of_page = [](const std::string& size) {
     return requirements_of("<memoryBacking><hugepages><page size='" + size +
                            "' unit='GiB'/></hugepages></memoryBacking>")
-        .page_sizes.at(0)
+        .binding.value()
+        .memory.at(0)
+        .page_size.value()
         .count;
   };
   CHECK(size_of_page("1") == 1024 * 1024);
@@ -162,14 +164,6 @@ TEST_CASE("domain XML: all of its ties, in order") {
   for (const auto& blocker : requirements.blockers)
     kinds.push_back(blocker.kind);
   CHECK(kinds == wanted);
-}
-
-TEST_CASE("domain XML: huge pages: of a size, or the host's usual one") {
-  CHECK(requirements_of("<memoryBacking><hugepages><page size='2' unit='MiB'/></hugepages>"
-                        "</memoryBacking>")
-            .page_sizes == std::vector<actors::Kib>{{2048}});
-  CHECK(requirements_of("<memoryBacking><hugepages/></memoryBacking>").page_sizes ==
-        std::vector<actors::Kib>{{0}});
 }
 
 TEST_CASE("domain XML: CPUs: equal ones have one id, others another") {

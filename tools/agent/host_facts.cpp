@@ -27,6 +27,7 @@
 #include "drivers/xml/node_text.h"
 #include "reactor/resolver.h"
 #include "tools/agent/files.h"
+#include "tools/agent/hardware.h"
 #include "tools/agent/witnesses.h"
 
 namespace tools::agent {
@@ -260,6 +261,9 @@ HostFacts read_host_facts(const AgentSettings& settings) {
     facts.witnesses = witnesses_behind(settings, *interface);
   facts.addresses = drivers::os::source_addresses();
   facts.clock = clock_state();
+  facts.cpu_kind = read_cpu_kind(settings.proc);
+  if (settings.cgroup.empty())
+    facts.memory_layout = read_memory_layout(settings.proc, settings.sys);
   facts.duties = other_duties(settings);
   if (const auto conf = read_file(settings.qemu_conf)) read_qemu_conf(*conf, facts);
   for (const char* folder : {"storage", "qemu/networks"})

@@ -9,6 +9,7 @@ SOURCES = """actors/api/*.h tools/cli/json_output.h tools/cli/doctor/* tools/dae
     actors/migration/preflight.h actors/ports/*.h actors/host/*.h actors/vm/*.h actors/settings.h"""
 CODE = "".join(path.read_text(encoding="utf-8") for pattern in SOURCES.split() for path in sorted(REPO.glob(pattern)))
 PLAIN = {"string": "text", "HostId": "text", "BootId": "text", "VmId": "UUID", "bool": "boolean",
+         "NumaNodes": "list of integer",
          "ReasonCode": "a code of [reasons.inc](../actors/base/reasons.inc)",
          **dict.fromkeys(["int64_t", "Duration", "Instant", "Kib", "Mcores"], "integer")}
 INTRO = """# What do the sockets and `--json` give?

@@ -20,11 +20,24 @@ void add_host(Reading& in, const YAML::Node& node, const std::string& label, Hos
   in.out.hosts.push_back(std::move(host));
 }
 
+// The memory and the huge pages are spread evenly over the nodes.
+actors::ports::MemoryLayout even_layout(actors::Kib memory, actors::Kib huge_pages,
+                                        std::int64_t nodes) {
+  actors::ports::MemoryLayout out{.default_page_size = {2'048}};
+  for (std::int64_t node = 0; node < nodes; ++node) {
+    out.pools.push_back({node, {}, (memory - huge_pages) / nodes});
+    if (huge_pages.count > 0)
+      out.pools.push_back({node, out.default_page_size, huge_pages / nodes});
+  }
+  return out;
+}
+
 void read_host(Reading& in, const YAML::Node& node, const std::string& label) {
   HostModel host;
   host.plan.reads_power = true;
   std::string name;
-  std::int64_t capacity = 0, count = 1;
+  std::int64_t capacity = 0, count = 1, nodes = 1;
+  actors::Kib huge_pages;
   const config::Table table{{"name", Text{&name, bad_pattern}},
                             {"count", Number{&count, Measure::count, 1, kMaxOfAGroup}},
                             {"role", config::choice_of(host.plan.role)},
@@ -34,6 +47,9 @@ void read_host(Reading& in, const YAML::Node& node, const std::string& label) {
                             {"cores", Number{&host.cores, Measure::count, 1, kMaxCores}},
                             {"capacity_cores", Number{&capacity, Measure::count, 1, kMaxCores}},
                             {"memory", Number{&host.memory, Measure::kibibytes, 1, kMaxKib}},
+                            {"huge_pages", Number{&huge_pages, Measure::kibibytes, 0, kMaxKib}},
+                            {"numa_nodes", Number{&nodes, Measure::count, 1, kMaxNumaNodes}},
+                            {"cpu_generation", Number{&host.cpu_generation, Measure::count, 1, 99}},
                             {"overhead", share(host.overhead)},
                             {"asleep", Flag{&host.asleep}},
                             {"s3", Flag{&host.s3}},
@@ -46,6 +62,10 @@ void read_host(Reading& in, const YAML::Node& node, const std::string& label) {
   need(in, node, label, {"name", "cores", "memory"});
   if (in.reader.places().contains(label + "role")) in.roles = true;
   check_group(in, node, label, name);
+  if (huge_pages.count > 0 && huge_pages >= host.memory)
+    in.reader.fault(node.Mark(), label + "huge_pages", "must be less than its memory");
+  else if (huge_pages.count > 0 || nodes > 1)
+    host.layout = even_layout(host.memory, huge_pages, nodes);
   host.capacity.count = (capacity > 0 ? capacity : host.cores) * kMcoresPerCore;
   read_power(in, node["watts"], label + "watts", host.power);
   host.plan.watts = actors::ports::Watts::of(host.power);

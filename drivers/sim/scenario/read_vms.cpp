@@ -21,7 +21,17 @@ struct VmEntry {
   std::vector<actors::HostId> on;  ///< hosts on which the VMs begin, one after the other
   std::int64_t count = 1;
   LoadPlan load;
+  bool has_huge_pages = false;
+  std::int64_t numa_node = -1;  ///< -1: any
 };
+
+std::optional<actors::ports::Binding> binding_of(const VmEntry& vms, actors::Kib memory) {
+  if (!vms.has_huge_pages && vms.numa_node < 0) return std::nullopt;
+  actors::ports::BoundMemory all{.size = memory};
+  if (vms.has_huge_pages) all.page_size = actors::Kib{};
+  if (vms.numa_node >= 0) all.nodes = {vms.numa_node};
+  return actors::ports::Binding{.memory = {all}};
+}
 
 /// All hosts of a group if the name is a pattern such as srv{n}. Otherwise the one host.
 std::vector<actors::HostId> hosts_of(const Reading& in, const std::string& name) {
@@ -72,6 +82,8 @@ void add_all(Reading& in, const YAML::Node& node, const std::string& label, cons
     vm.name = numbered(vms.model.name, n);
     vm.on = vms.on[static_cast<std::size_t>(n) % vms.on.size()];
     give_load(vms.load, static_cast<std::size_t>(n), vm);
+    vm.binding = binding_of(vms, vm.memory);
+    if (vms.has_huge_pages) vm.balloon = BalloonModel::none;
     if (const auto& rows = vms.load.rows;
         !rows.empty() && vm.needs.empty() && !in.activity.empty()) {
       const TraceRow& row = *rows[static_cast<std::size_t>(n) % rows.size()];
@@ -122,17 +134,21 @@ void read_vm(Reading& in, const YAML::Node& node, const std::string& label) {
   VmModel& vm = vms.model;
   vm.vcpus = 0;  // not given
   std::int64_t megabytes = 0, intensity = 0, fill_mb_s = 50;
-  const config::Table table{{"name", Text{&vm.name, bad_pattern}},
-                            {"count", Number{&vms.count, Measure::count, 1, kMaxOfAGroup}},
-                            {"labels", config::Names{&vm.labels}},
-                            {"vcpus", Number{&vm.vcpus, Measure::count, 1, kMaxCores}},
-                            {"memory", Number{&vm.memory, Measure::kibibytes, 1, kMaxKib}},
-                            {"resident", Number{&vm.resident_pct, Measure::percent, 1, 100}},
-                            {"working_set", Number{&vm.working_set_pct, Measure::percent, 1, 100}},
-                            {"fill_mb_s", Number{&fill_mb_s, Measure::count, 1, kMaxMegabytes}},
-                            {"balloon", config::choice_of(vm.balloon)},
-                            {"dirty_mb_s", Number{&megabytes, Measure::count, 0, kMaxMegabytes}},
-                            {"intensity", Number{&intensity, Measure::percent, 0, 1'000}}};
+  const config::Table table{
+      {"name", Text{&vm.name, bad_pattern}},
+      {"count", Number{&vms.count, Measure::count, 1, kMaxOfAGroup}},
+      {"labels", config::Names{&vm.labels}},
+      {"vcpus", Number{&vm.vcpus, Measure::count, 1, kMaxCores}},
+      {"memory", Number{&vm.memory, Measure::kibibytes, 1, kMaxKib}},
+      {"resident", Number{&vm.resident_pct, Measure::percent, 1, 100}},
+      {"working_set", Number{&vm.working_set_pct, Measure::percent, 1, 100}},
+      {"fill_mb_s", Number{&fill_mb_s, Measure::count, 1, kMaxMegabytes}},
+      {"balloon", config::choice_of(vm.balloon)},
+      {"cpu", config::choice_of(vm.cpu)},
+      {"huge_pages", config::Flag{&vms.has_huge_pages}},
+      {"numa_node", Number{&vms.numa_node, Measure::count, 0, kMaxNumaNodes - 1}},
+      {"dirty_mb_s", Number{&megabytes, Measure::count, 0, kMaxMegabytes}},
+      {"intensity", Number{&intensity, Measure::percent, 0, 1'000}}};
   in.reader.map(node, {table, label, "", {"on", "load", "need"}});
   need(in, node, label, {"name", "on", "load"});
   if (node["dirty_mb_s"] && node["intensity"])

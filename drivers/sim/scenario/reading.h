@@ -31,7 +31,7 @@ struct Reading {
 inline constexpr std::int64_t kMegabyte = 1'000'000;
 inline constexpr std::int64_t kMaxMegabytes = 1'000'000;
 inline constexpr std::int64_t kMaxKib = std::int64_t{1} << 40;
-inline constexpr std::int64_t kMaxCores = 10'000;
+inline constexpr std::int64_t kMaxCores = 10'000, kMaxNumaNodes = 32;
 inline constexpr std::int64_t kMcoresPerCore = 1'000;
 
 /// `label` is the beginning of the key's name in faults, for example "hosts[2].".

@@ -10,6 +10,7 @@ link:
 hosts:
   - name: ctl  # an old server that is the management node
     may_sleep: false
+    cpu_generation: 1
     cores: 24
     memory: 128GiB
     watts: &old_watts
@@ -20,6 +21,7 @@ hosts:
     resume_takes: &boot 240s
   - name: "old{n}"
     count: 7
+    cpu_generation: 1
     cores: 24
     memory: 128GiB
     watts: *old_watts
@@ -28,6 +30,7 @@ hosts:
     resume_takes: *boot
   - name: "new{n}"
     count: 4
+    cpu_generation: 2
     cores: 32
     memory: 256GiB
     watts:
@@ -39,5 +42,6 @@ hosts:
 vms:
   - name: "vm{n}"
     on: ["new{n}", ctl, "old{n}"]  # the VMs go to these hosts in turn
+    cpu: common  # the model that `nemuri doctor` prints
     dirty_mb_s: 20
     load: {format: bitbrains, every: 30s}

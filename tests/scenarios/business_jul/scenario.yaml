@@ -11,6 +11,7 @@ link:
 hosts:
   - name: ctl  # an old server that is the management node
     may_sleep: false
+    cpu_generation: 1
     cores: 24
     memory: 128GiB
     watts: &old_watts
@@ -21,6 +22,7 @@ hosts:
     resume_takes: &boot 240s
   - name: "old{n}"
     count: 4
+    cpu_generation: 1
     cores: 24
     memory: 128GiB
     watts: *old_watts
@@ -29,6 +31,7 @@ hosts:
     resume_takes: *boot
   - name: "new{n}"
     count: 3
+    cpu_generation: 2
     cores: 32
     memory: 256GiB
     watts:
@@ -41,5 +44,6 @@ vms:
   - name: "vm{n}"
     # The VMs go to these hosts in turn. A new host has twice the memory, so it gets two turns.
     on: [new0, new1, new1, new2, new0, new2, ctl, "old{n}"]
+    cpu: common  # the model that `nemuri doctor` prints
     dirty_mb_s: 20
     load: {format: bitbrains}

@@ -58,6 +58,7 @@ drivers::sim::HostModel host_model(const actors::Pool& real, const actors::Host&
   out.capacity = {mcores};
   out.cores = (mcores + 999) / 1'000;
   out.memory = plausible(host.actor.info()->memory.count - real.beyond_reserve(host).count);
+  out.layout = host.memory_layout();
   set_own_use(out, own_use_of(real, host));
   out.power = host.watts().model();
   out.s3 = !profile.powers_off();
@@ -177,6 +178,7 @@ drivers::sim::VmModel PoolCopy::model_of(reactor::Instant now, const actors::Poo
     out.balloon = BalloonModel::none;
   else if (vm.requirements->balloon == actors::ports::BalloonKind::autodeflate)
     out.balloon = BalloonModel::autodeflate;
+  out.binding = vm.binding();
   if (vm.requirements) out.labels = vm.requirements->labels;
   if (stays_in_copy(now, real, id))
     out.labels.emplace_back(actors::ports::kLeaveAlone);
@@ -191,7 +193,8 @@ std::optional<std::string> PoolCopy::label_for_hosts(const actors::Pool& real,
   const std::vector<const actors::Host*> all = hosts_to_copy(real);
   std::vector<std::string> able;
   for (const actors::Host* host : all)
-    if (host->name() == real.vms.at(id).actor.host() || !real.obstacle(*host, id))
+    if (host->name() == real.vms.at(id).actor.host() ||
+        !(real.obstacle(*host, id) || real.is_one_way(*host, id)))
       able.push_back(host->name().text);
   if (able.size() == all.size()) return std::nullopt;
   auto rule = std::ranges::find(rules_, able, &actors::VmRule::hosts);

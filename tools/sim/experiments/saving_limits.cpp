@@ -88,6 +88,8 @@ class SavingLimits {
                             const std::string& rule) const {
     const auto no = to.use.residents.contains(vm) ? std::nullopt : real_.obstacle(to, vm);
     if (no) return with_fix(*no);
+    if (real_.is_one_way(to, vm))
+      return actors::to_text({.code = actors::ReasonCode::no_way_back, .about = to.name().text});
     return actors::to_text(
         {.code = actors::ReasonCode::forbidden, .about = to.name().text, .detail = rule});
   }

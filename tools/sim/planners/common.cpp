@@ -96,8 +96,9 @@ bool is_sending(const HostView& host) {
 
 bool can_take(const ClusterView& cluster, const VmView& vm, const HostView& to,
               const Limits& limits) {
-  return to.fits(vm.need()) && (to.vms == 0 || cpu_share(to, vm.cpu.now) <= limits.fill) &&
-         !is_sending(to) && is_allowed(cluster, vm, to);
+  return to.fits(vm.need(), vm.bindings) &&
+         (to.vms == 0 || cpu_share(to, vm.cpu.now) <= limits.fill) && !is_sending(to) &&
+         is_allowed(cluster, vm, to);
 }
 
 HostView* target_for(ClusterView& cluster, const VmView& vm, const Limits& limits,
