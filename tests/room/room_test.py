@@ -1,7 +1,8 @@
 #!/usr/bin/python3
 """A new user's first hour in the machine room (tools/room). The tests are one story, and need each other.
 
-srv1 has Debian 13, and is management node, NFS server and host. srv2 is a host with Debian 12. Both get the same packages.
+srv1 has Debian 13, and is management node, NFS server and host. srv2 is a host with Debian 12, and an older CPU.
+Both get the same packages.
 With NEMURI_ROOM, it uses that room, and leaves it up.
 """
 import atexit
@@ -179,16 +180,31 @@ class Room(unittest.TestCase):
         soon(lambda: on("srv2", "ss -Hltn sport ge 49214 and sport le 49215").count("\n") == 2, "both listen")
         self.assertEqual([stranger_reaches("srv2", port) for port in (16514, 49215, 49214)], [False, False, True])
 
-    def test_3_doctor_finds_that_the_vm_can_move(self):
+    def test_3_doctor_finds_that_the_vm_can_move_but_not_return(self):
         report = on("srv1", quick_start(3))
         print(report)
-        self.assertRegex(report, r"(?m)^vm1 +srv2 +(yes|precopy)")
+        self.assertRegex(report, r"(?m)^vm1 +srv2 +(warning|precopy)")
+        self.assertRegex(report, r"warning \(way_back\): vm1 -> srv1")
         self.assertRegex(report, "QEMU is older than 10.* on: srv2")
+        self.assertIn("1 of 2 hosts could sleep instead of 0", report)
+        type(self).common_cpu = re.search("(?m)^ +(virt-xml .*)", report)[1]
 
-    def test_4_the_planner_empties_srv2_while_apparmor_enforces(self):
+    def test_3_then_host_model_moves_both_ways_and_host_passthrough_stays(self):
+        on("srv1", quick_start(4))
+        self.forget_controller()
+        room("guest", "srv2", "vm4", "--cpu", "host-model")
+        self.said(actor="vm", name="vm4", to="running")
+        for host in HOSTS:
+            on("srv1", f"nemuri migrate vm4 {host}")
+            self.assertEqual(on(host, "virsh domstate vm4").strip(), "running")
+        on("srv2", "virsh 'destroy vm4; undefine vm4'")
+        self.assertRegex(on("srv1", "nemuri explain vm1"), "srv1 .*could never return")
+        self.runs_well_on("srv2")
+
+    def test_4_the_planner_empties_srv2_with_doctors_cpu_while_apparmor_enforces(self):
         with captured("srv1") as packets:
-            on("srv1", quick_start(4))
-            self.forget_controller()
+            on("srv1", self.common_cpu.replace(" VM ", " vm1 "))
+            on("srv1", "nemuri stop --now vm1; nemuri start vm1")
             begun = self.said(actor="vm", name="vm1", text="leaves srv2, so that the host can sleep")
             self.assertEqual(self.said(begun, actor="migration", name="vm1", to="complete")["from"], "copying")
             seen = os.pread(packets.fileno(), 1 << 30, 0)

@@ -14,6 +14,7 @@
 #include "drivers/xml/domain_xml.h"
 #include "tools/base/load_config.h"
 #include "tools/cli/commands.h"
+#include "tools/cli/doctor/common_cpu.h"
 #include "tools/cli/doctor/examination.h"
 #include "tools/cli/doctor/pool_seen.h"
 #include "tools/cli/socket_client.h"
@@ -56,6 +57,15 @@ void add_last_errors(const Loaded& config, std::vector<Row>& rows) {
     errors[vm.id] = vm.last_error;
   for (Row& row : rows)
     row.last_error = errors[row.vm];
+}
+
+// What the pool would save depends on all its VMs, and on loads that only the controller knows.
+void add_advice_on_cpus(const Loaded& config, const std::vector<Row>& rows, bool has_all_vms,
+                        PoolSeen& pool) {
+  const auto status = ask(config.drivers.tail_socket(), api::GetStatus{});
+  const api::Status* loads = has_all_vms && status.ok() ? &status.value() : nullptr;
+  if (auto advice = advice_on_cpus(pool, rows, config.settings, loads))
+    pool.advice.push_back(*std::move(advice));
 }
 
 // Only a guest's reports show whether it has a driver, so this needs the controller.
@@ -253,7 +263,7 @@ int run_doctor(const DoctorOptions& options) {
   if (!config) return kBadUsage;
   if (config->settings.hosts.empty())
     return fail("doctor", "the pool has no hosts yet; type: nemuri host add NAME");
-  const PoolSeen pool = look(*config, subjects.value(), reactor::Duration{options.limit_ms});
+  PoolSeen pool = look(*config, subjects.value(), reactor::Duration{options.limit_ms});
   std::vector<Row> rows = judge(pool, config->settings);
   if (const auto name = unknown(rows, subjects.value()))
     return fail("doctor", "no VM '" + *name + "' found on the hosts that answered");
@@ -266,6 +276,7 @@ int run_doctor(const DoctorOptions& options) {
                   "run; on a busy machine, raise --limit");
     rows.push_back(*std::move(row));
   }
+  add_advice_on_cpus(*config, rows, options.vms.empty(), pool);
   const std::string said = options.json ? as_json(pool, rows) : as_text(pool, rows);
   std::fputs(said.c_str(), stdout);
   const bool any = std::ranges::any_of(pool.hosts, &doctor::HostSeen::seen);

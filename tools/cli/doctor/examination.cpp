@@ -130,7 +130,7 @@ bool Examination::has_uri(HostSeen& host) const {
 }
 
 void Examination::open_links() {
-  next_ = &Examination::compare_cpus;
+  next_ = &Examination::find_common_cpus;
   waiting_ = 1;  // counts this function, so that next_ cannot run before the loop ends
   for (HostSeen& host : pool_.hosts) {
     if (!has_uri(host)) continue;
@@ -194,6 +194,7 @@ void Examination::knock(HostSeen& host) {
 
 void Examination::inspect(HostSeen& host) {
   InspectCall call{host.host, {}, {}};
+  call.baseline_of.emplace();
   for (const auto& domain : host.running)
     if (is_subject(subjects_, domain)) call.vms.push_back(domain.vm);
   hypervisor_.inspect(call, [this, &host](const auto& inspection) { synced(host, inspection); });
@@ -207,12 +208,35 @@ void Examination::synced(HostSeen& host, const Result<Inspection>& inspection) {
   answered();
 }
 
+// Each libvirt knows other names of models and features, so each host is asked. If none of them
+// finds a model that all accept, the own model of the oldest host may still do.
+void Examination::find_common_cpus() {
+  next_ = &Examination::compare_cpus;
+  waiting_ = 1;
+  for (const HostSeen& host : pool_.hosts)
+    if (const auto& own = host.inspection.baseline;
+        own && std::ranges::count(pool_.common_cpus, own->id, &GuestCpu::id) == 0)
+      pool_.common_cpus.push_back(*own);
+  const std::vector<GuestCpu> own_models = pool_.common_cpus;
+  for (const HostSeen& host : pool_.hosts) {
+    if (!host.seen() || own_models.size() < 2) continue;
+    ++waiting_;
+    hypervisor_.inspect({host.host, {}, {}, own_models}, [this](const Result<Inspection>& answer) {
+      const auto common = answer.ok() ? answer.value().baseline : std::nullopt;
+      if (common && std::ranges::count(pool_.common_cpus, common->id, &GuestCpu::id) == 0)
+        pool_.common_cpus.insert(pool_.common_cpus.begin(), *common);
+      answered();
+    });
+  }
+  answered();
+}
+
 void Examination::compare_cpus() {
   next_ = &Examination::probe_sources;
   waiting_ = 1;
   for (HostSeen& host : pool_.hosts) {
     if (!host.seen()) continue;
-    InspectCall call{host.host, {}, {}};
+    InspectCall call{host.host, {}, pool_.common_cpus};
     for (const HostSeen& other : pool_.hosts)
       for (const GuestCpu& cpu : other.inspection.cpus)
         if (&other != &host && std::ranges::count(call.cpus, cpu.id, &GuestCpu::id) == 0)

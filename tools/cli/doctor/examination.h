@@ -25,7 +25,7 @@ class Examination final : private actors::ports::HypervisorListener {
               const reactor::Result<drivers::redis::Endpoint>& redis, reactor::Duration limit);
 
   /// `done` runs once, on the loop. Each of these steps can take up to `limit`: reading Redis,
-  /// connecting to libvirt, the inspection, and comparing CPUs.
+  /// connecting to libvirt, the inspection, finding common CPU models, and comparing CPUs.
   void begin(Subjects subjects, std::function<void(PoolSeen)> done);
 
  private:
@@ -41,6 +41,7 @@ class Examination final : private actors::ports::HypervisorListener {
   void inspect(HostSeen& host);
   void synced(HostSeen& host, const reactor::Result<actors::ports::Inspection>& inspection);
   void give_up_links();
+  void find_common_cpus();
   void compare_cpus();
   void compared(HostSeen& host, const reactor::Result<actors::ports::Inspection>& inspection);
   void probe_sources();

@@ -34,7 +34,8 @@ Answer answer_for(Severity worst) {
   return worst == Severity::precopy ? Answer::precopy : Answer::warning;
 }
 
-// What keeps a VM on its host is also a `no` for a host that sleeps.
+// What keeps a VM on its host is also a `no` for a host that sleeps. The kind of CPU of such a
+// host is known, too.
 Cell cell_of(Move move, const HostSeen& target) {
   if (move.source.host == target.host) return {target.host, Answer::here, {}};
   const auto fit = move.vm.cpu ? target.fits.find(*move.vm.cpu) : target.fits.end();
@@ -42,7 +43,9 @@ Cell cell_of(Move move, const HostSeen& target) {
   move.fit = fit == target.fits.end() ? nullptr : &fit->second;
   Cell cell{target.host, target.seen() ? Answer::yes : Answer::unseen, examine(move)};
   if (!target.seen())
-    std::erase_if(cell.findings, [](const auto& one) { return one.severity != Severity::no; });
+    std::erase_if(cell.findings, [](const auto& one) {
+      return one.severity != Severity::no && one.check != actors::preflight::Check::way_back;
+    });
   if (!cell.findings.empty()) cell.answer = answer_for(cell.findings.front().severity);
   return cell;
 }

@@ -43,6 +43,8 @@ struct PoolSeen {
   std::vector<std::string> advice{};  ///< about the set-up of the pool
   bool cloud_works = true;            ///< false: `advice` has a fault of the pool's cloud
   std::vector<NewVm> new_vms{};       ///< those of Subjects, with their backing files
+  /// CPU models that all hosts may be able to run, the best first. `fits` has their verdicts.
+  std::vector<actors::ports::GuestCpu> common_cpus{};
 };
 
 /// What to examine. If both lists are empty: all running VMs.
