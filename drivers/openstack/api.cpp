@@ -112,6 +112,19 @@ Json body_of(const char* name, const http::Request& request,
                             answer.status == 403 ? "; the credential needs the role admin" : "")};
 }
 
+// Returns the query of the link `next`, with its `?`. Empty: this is the last page, on which
+// Neutron still has a link `previous` (get_pagination_links() in neutron/api/api_common.py). The
+// rest of the link is not used: behind a proxy it may name another host, which must not get our
+// token.
+std::string query_of_next_page(const Json& answer, const std::string& key) {
+  for (const Json& link : answer.value(key + "_links", Json::array())) {
+    const std::string url = text_at(link, "href");
+    const std::size_t query = url.find('?');
+    if (text_at(link, "rel") == "next" && query != std::string::npos) return url.substr(query);
+  }
+  return {};
+}
+
 std::map<Service, std::string> urls_in(const Json& catalog, const Credential& credential) {
   std::map<Service, std::string> out;
   for (const ServiceFacts& facts : kServices)
@@ -196,16 +209,20 @@ Json Api::send(Method method, Service service, const std::string& path, const Js
   }
 }
 
-Json Api::list(const std::string& path, const std::string& key) {
+Json Api::list(Service service, const std::string& path, const std::string& key) {
   Json out = Json::array();
-  for (std::size_t page = 0; page < kMaxPages; ++page) {
-    const Json answer =
-        get(Service::nova, out.empty() ? path : path + "&marker=" + text_at(out.back(), "id"));
+  std::string page = path;
+  for (std::size_t pages = 0; pages < kMaxPages; ++pages) {
+    const Json answer = get(service, page);
     const Json& items = answer.at(key);
     out.insert(out.end(), items.begin(), items.end());
-    if (items.empty() || !answer.contains(key + "_links")) return out;
+    const std::string query = query_of_next_page(answer, key);
+    if (items.empty() || query.empty()) return out;
+    page = path.substr(0, path.find('?')) + query;
   }
-  throw Failure{Errc::malformed, "Nova's list of " + key + " has no end"};
+  throw Failure{Errc::malformed,
+                fmt::format("{}'s list of {} has no end",
+                            kServices.at(static_cast<std::size_t>(service)).name, key)};
 }
 
 void Api::wait(reactor::Duration time) const {

@@ -58,8 +58,8 @@ class Api {
   Token token() { return session_.token(transport_); }
   Json get(Service service, const std::string& path) { return send(Method::get, service, path); }
   Json send(Method method, Service service, const std::string& path, const Json& body = {});
-  /// All pages of a list of Nova. `path` must have a query; `key` names the list in the answer.
-  Json list(const std::string& path, const std::string& key);
+  /// All pages of a list. `key` names the list in the answer.
+  Json list(Service service, const std::string& path, const std::string& key);
   void wait(reactor::Duration time) const;
 
  private:

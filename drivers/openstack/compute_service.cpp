@@ -74,7 +74,7 @@ ComputeService service_of(Api& api, const HostId& host) {
 
 Json read_agents(Api& api) {
   if (!api.token().urls.contains(Service::neutron)) return Json::array();
-  return api.get(Service::neutron, "/v2.0/agents").at("agents");
+  return api.list(Service::neutron, "/v2.0/agents", "agents");
 }
 
 NetworkAgents agents_on(const Json& agents, const std::string& host) {

@@ -29,7 +29,8 @@ struct Record {
   }
 };
 
-// The server's own list of migrations hides a postcopy.
+// The server's own list of migrations hides a postcopy. Only the first page is read, because Nova
+// lists the newest migrations first.
 std::map<std::int64_t, Record> records_of(Api& api, const VmId& vm) {
   const Json answer = api.get(
       Service::nova, "/os-migrations?migration_type=live-migration&instance_uuid=" + vm.text());
@@ -59,6 +60,24 @@ Unit force(Api& api, const VmId& vm, const Record& record) {
   api.send(Method::post, Service::nova, path_of(vm, record) + "/action",
            {{"force_complete", nullptr}});
   return {};
+}
+
+// Returns the value of `block_migration`, which says whether Nova may copy local disks.
+//
+// With `auto`, Nova would copy whole disks to a host that has not mounted its storage, so `false`
+// is the rule. But then Nova refuses a server on volumes that has a config drive on a local disk
+// (_is_shared_block_storage() in nova/virt/libvirt/driver.py). That drive is small, so it may be
+// copied if the server has no other local disk. A server that boots from a volume has no `image`.
+Json block_migration_for(const Json& server) {
+  const Json flavor = server.value("flavor", Json::object());
+  const auto has_size = [&](const char* disk) {
+    return flavor.contains(disk) && flavor.at(disk).is_number() && flavor.at(disk) > 0;
+  };
+  const bool has_local_root = server.value("image", Json{}).is_object();
+  const bool has_local_disk = has_local_root || has_size("ephemeral") || has_size("swap");
+  const bool has_config_drive = !text_at(server, "config_drive").empty();
+  if (has_config_drive && !has_local_disk) return "auto";
+  return false;
 }
 
 /// Follows the first migration after `before`, because Nova's 202 names none.
@@ -138,13 +157,12 @@ class Watch {
 }  // namespace
 
 // A request without an answer may have arrived. Nova's list shows it then.
-// With block_migration `auto`, Nova would copy the disks to a host that has not mounted its
-// storage.
 Unit live_migrate(Api& api, const actors::ports::MigrateCall& call) {
   const std::string target = service_of(api, call.target).host;
   const std::int64_t before = last_record(api, call.vm).id;
+  const Json server = api.get(Service::nova, "/servers/" + call.vm.text()).at("server");
   Json body;
-  body["os-migrateLive"] = {{"host", target}, {"block_migration", false}};
+  body["os-migrateLive"] = {{"host", target}, {"block_migration", block_migration_for(server)}};
   const auto asked = attempt([&] {
     return api.send(Method::post, Service::nova, "/servers/" + call.vm.text() + "/action", body);
   });

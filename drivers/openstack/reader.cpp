@@ -70,6 +70,7 @@ std::chrono::seconds time_in_nova(const std::vector<ComputeService>& services) {
 void Reader::read_servers(Api& api, bool all) {
   all = all || since_.empty();
   const Json list = api.list(
+      Service::nova,
       "/servers/detail?all_tenants=true&limit=250" + (all ? "" : "&changes-since=" + since_),
       "servers");
   if (all) servers_.clear();
@@ -95,37 +96,44 @@ void Reader::read_servers(Api& api, bool all) {
 // An availability zone is an aggregate, too.
 void Reader::read_layout(Api& api) {
   providers_.clear();
-  for (const Json& one : api.list("/os-hypervisors/detail?limit=1000", "hypervisors"))
+  for (const Json& one :
+       api.list(Service::nova, "/os-hypervisors/detail?limit=1000", "hypervisors"))
     providers_[text_at(one.at("service"), "host")] = text_at(one, "id");
   std::map<std::string, std::set<std::string>> aggregates;
-  for (const Json& one : api.list("/os-aggregates", "aggregates"))
+  for (const Json& one : api.list(Service::nova, "/os-aggregates", "aggregates"))
     for (const Json& host : one.at("hosts"))
       aggregates[host].insert(text_at(one, "name"));
   zones_.clear();
   for (const auto& [host, names] : aggregates)
     zones_[host] = fmt::format("{}", fmt::join(names, ", "));
   flavors_.clear();
-  for (const Json& one : api.list("/flavors/detail?is_public=None", "flavors"))
+  for (const Json& one : api.list(Service::nova, "/flavors/detail?is_public=None", "flavors"))
     if (!one.value("OS-FLV-DISABLED:disabled", false)) flavors_.push_back(size_of(one, true));
   groups_are_old_ = true;
 }
 
+// This list has no links. A short page need not be the last one, because `max_limit` in nova.conf
+// can be lower than our limit. So it ends with the first page that has no new group.
 void Reader::read_groups(Api& api) {
   constexpr std::size_t kPage = 1'000, kMax = 100'000;
   groups_.clear();
-  for (std::size_t offset = 0; offset < kMax; offset += kPage) {
+  std::set<std::string> seen;
+  for (std::size_t offset = 0; offset < kMax;) {
+    const std::size_t seen_before = seen.size();
     const Json page =
         api.get(Service::nova, fmt::format("/os-server-groups?all_projects=true&limit={}&offset={}",
                                            kPage, offset))
             .at("server_groups");
     for (const Json& one : page) {
+      seen.insert(text_at(one, "id"));
       const std::int64_t at_most = number_at(one.value("rules", Json{}), "max_server_per_host");
       for (const Json& member : one.at("members"))
         if (const auto id = VmId::parse(member.get<std::string>()))
           groups_[*id] = {text_at(one, "id"), text_at(one, "policy"),
                           std::max<std::int64_t>(at_most, 1), one.at("members").size()};
     }
-    if (page.size() < kPage) break;
+    if (seen.size() == seen_before) break;
+    offset += page.size();
   }
   groups_are_old_ = false;
 }

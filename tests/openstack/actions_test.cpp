@@ -40,6 +40,23 @@ TEST_CASE_FIXTURE(Moving,
   CHECK(forced() == 3);
 }
 
+TEST_CASE("nova: it may copy a config drive, but no other disk") {
+  const auto may_copy = [](const char* changes) {
+    Moving nova;
+    Json web1 = recorded("servers")["servers"][0];
+    web1.merge_patch(actors::parse_json(changes));
+    nova.replies["/servers/" + server("web1").text()] = {Recorded::reply({{"server", web1}})};
+    nova.play("migration_completed");
+    nova.migrate(MigrationMode::precopy);
+    return has(nova.sent("/action").front(), R"("block_migration":"auto")");
+  };
+  CHECK(may_copy(R"({"image": "", "config_drive": "True"})"));
+  CHECK_FALSE(may_copy(R"({"image": ""})"));
+  CHECK_FALSE(may_copy(R"({"config_drive": "True"})"));
+  CHECK_FALSE(may_copy(R"({"image": "", "config_drive": "True", "flavor": {"swap": 512}})"));
+  CHECK_FALSE(may_copy(R"({"image": "", "config_drive": "True", "flavor": {"ephemeral": 40}})"));
+}
+
 TEST_CASE_FIXTURE(Moving, "nova: a record that stays open is noticed") {
   auto& states = play("migration_completed");
   states.erase(states.end() - 2, states.end());

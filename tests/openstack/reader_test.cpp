@@ -25,6 +25,13 @@ struct Reading : Recorded {
   drivers::openstack::Reader reader;
 };
 
+/// The links of a page that has only this one.
+Json links(const char* rel, const char* href) {
+  Json out = Json::array();
+  out.push_back({{"rel", rel}, {"href", href}});
+  return out;
+}
+
 CloudVm vm_on(const CloudHost& host, const std::string& name) {
   const auto found = std::ranges::find(host.vms, server(name), &CloudVm::vm);
   REQUIRE(found != host.vms.end());
@@ -111,11 +118,34 @@ TEST_CASE_FIXTURE(Reading, "openstack: a server that found no host asks for a sp
 TEST_CASE_FIXTURE(Reading, "openstack: a list of several pages is read to its end") {
   Json first = recorded("servers"), second = first;
   first["servers"].erase(first["servers"].begin() + 1, first["servers"].end());
-  first["servers_links"] = Json::array();
+  first["servers_links"] = links("next", "http://inside:8774/servers/detail?limit=1&marker=m");
   second["servers"].erase(0);
   replies["/servers/detail"] = {reply(first), reply(second)};
   CHECK(read("h2").vms.size() == 2);
-  CHECK(sent("&marker=" + text_at(first["servers"][0], "id")).size() == 1);
+  CHECK(sent("/servers/detail?limit=1&marker=m").size() == 1);
+  CHECK(sent("inside").empty());
+}
+
+TEST_CASE_FIXTURE(Reading, "openstack: a duty on a later page of Neutron's agents counts") {
+  const auto page = [](const char* type, const char* link) {
+    Json out;
+    out["agents"].push_back({{"host", "h3"}, {"agent_type", type}});
+    out["agents_links"] = links(link, "http://neutron/v2.0/agents?marker=x");
+    return reply(out);
+  };
+  replies["/v2.0/agents"] = {page("Metadata agent", "next"), page("Metering agent", "next"),
+                             page("L3 agent", "previous")};
+  CHECK(read("h3").duty == "it runs Neutron's L3 agent");
+  CHECK(sent("/v2.0/agents").size() == 3);
+}
+
+TEST_CASE_FIXTURE(Reading, "openstack: server groups are read beyond a short page") {
+  Json other = recorded("groups"), none = other;
+  other["server_groups"][0].update({{"id", "other"}, {"members", Json::array()}});
+  none["server_groups"].clear();
+  replies["/os-server-groups"] = {reply(other), reply(recorded("groups")), reply(none)};
+  CHECK(vm_on(read("h3"), "web1").at_most == 1);
+  CHECK(sent("&offset=1").size() == 1);
 }
 
 TEST_CASE_FIXTURE(Reading,
