@@ -297,6 +297,16 @@ TEST_CASE("logind: somebody blocks sleep: refused with who and why, until it end
   CHECK(bench.check().empty());
 }
 
+TEST_CASE("logind: a weak block counts, and is named whatever CanSuspend says") {
+  for (const char* can_suspend : {"yes", "challenge", "inhibited"}) {
+    Bench bench;
+    bench.bus.start_logind(can_suspend);
+    const int held = bench.bus.inhibit("sleep", "block-weak");
+    CHECK(without(bench.check(), "blocks sleep: a backup runs") == "");
+    close(held);
+  }
+}
+
 TEST_CASE("logind: somebody delays sleep, or blocks something else: not in the way") {
   Bench bench;
   bench.bus.start_logind();

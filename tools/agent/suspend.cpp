@@ -207,7 +207,9 @@ bool Logind::is_going_down() {
                              });
 }
 
-// A program that blocks sleep does not want a shutdown either.
+// Names the first inhibitor that blocks this kind of sleep. A program that blocks sleep does not
+// want a shutdown either. Since systemd 257 there is also the mode `block-weak`, which lets root
+// pass. It counts, because GNOME uses it against automatic sleep (systemd-inhibit(1), --mode).
 Failure blocked_by(sd_bus_message* inhibitors, SleepMode sleep) {
   const auto blocks = [&](const std::string& kinds) {
     return kinds.find(":sleep:") != kinds.npos ||
@@ -218,7 +220,7 @@ Failure blocked_by(sd_bus_message* inhibitors, SleepMode sleep) {
   if (sd_bus_message_enter_container(inhibitors, 'a', "(ssssuu)") < 0)
     return "logind: ListInhibitors: no answer that could be read";
   while (sd_bus_message_read(inhibitors, "(ssssuu)", &what, &who, &why, &mode, &user, &process) > 0)
-    if (std::string_view{mode} == "block" && blocks(':' + std::string{what} + ':'))
+    if (std::string_view{mode}.starts_with("block") && blocks(':' + std::string{what} + ':'))
       return std::string{who} + " (pid " + std::to_string(process) + ") blocks sleep: " + why +
              "; see systemd-inhibit --list";
   return std::nullopt;
@@ -239,14 +241,15 @@ LogindAnswer ask_logind(const std::string& bus, SleepMode mode, bool act) {
   if (!answer) return logind.failure(question);
   const char* said = "";
   (void)sd_bus_message_read(answer.get(), "s", &said);
+  // The inhibitors come first, because newer versions of logind do not say "yes" while one blocks.
+  const Message inhibitors = logind.call("ListInhibitors", "");
+  if (!inhibitors) return {false, logind.failure("ListInhibitors").failure};
+  if (auto failure = blocked_by(inhibitors.get(), mode)) return {false, std::move(failure)};
   if (said == std::string_view{"challenge"})
     return {false, "logind wants a password for a " + std::string{name_of(mode)} +
                        ": run the agent as root"};
   if (said != std::string_view{"yes"})
     return {false, "logind: " + question + " says \"" + said + "\""};
-  const Message inhibitors = logind.call("ListInhibitors", "");
-  if (!inhibitors) return {false, logind.failure("ListInhibitors").failure};
-  if (auto failure = blocked_by(inhibitors.get(), mode)) return {false, std::move(failure)};
   if (!act) return {};
   return {false, mode == SleepMode::suspend ? logind.suspend() : logind.shut_down(method)};
 }
