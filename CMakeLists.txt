@@ -163,7 +163,7 @@ nemuri_library(drivers_energy drivers/energy actors)
 nemuri_library(drivers_web drivers/web actors PkgConfig::MICROHTTPD)
 include(drivers/web/embed_page.cmake)
 embed_page(drivers_web drivers::web ${CMAKE_SOURCE_DIR}/drivers/web/page/page.html page.js)
-nemuri_library(drivers_http drivers/http reactor with::curl)
+nemuri_library(drivers_http drivers/http reactor with::curl OpenSSL::SSL)
 nemuri_library(drivers_openstack drivers/openstack actors drivers_http drivers_yaml)
 nemuri_library(drivers_power drivers/power actors drivers_os drivers_http with::pugixml)
 nemuri_library(agent tools/agent actors_agent drivers_redis drivers_xml

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -64,6 +65,8 @@ struct ExecSettings {
   static constexpr std::string_view kKind = "exec";
   static constexpr bool kReads = false;
   std::vector<std::string> argv;
+
+  friend bool operator==(const ExecSettings&, const ExecSettings&) = default;
 };
 
 /// A Wake-on-LAN packet.
@@ -74,6 +77,8 @@ struct WolSettings {
   std::string broadcast;  ///< IPv4 broadcast address of the host's subnet, such as 10.0.0.255
   std::int64_t port = 9;
   std::string secure_on_file;  ///< file with the SecureOn password, 01:02:03:04[:05:06]; or empty
+
+  friend bool operator==(const WolSettings&, const WolSettings&) = default;
 };
 
 /// Chassis control by a BMC, IPMI 2.0 over LAN.
@@ -83,8 +88,10 @@ struct IpmiSettings {
   std::string address;  ///< of the BMC; a name is looked up each time
   std::int64_t port = 623;
   std::string user, password_file;
-  std::int64_t cipher_suite = 3;  ///< 3 or 17
-  reactor::Duration limit{5'000};
+  std::optional<std::int64_t> cipher_suite{};  ///< 3 or 17; none: the one that the BMC takes
+  reactor::Duration limit{10'000};
+
+  friend bool operator==(const IpmiSettings&, const IpmiSettings&) = default;
 };
 
 /// ComputerSystem.Reset with On, or PushPowerButton where the BMC has no On.
@@ -97,7 +104,9 @@ struct RedfishSettings {
   /// `ca_file` replaces the system's CAs. `pin` is the hash of the BMC's key: sha256//BASE64.
   /// With `pin` and no `ca_file`, only the key is checked.
   std::string ca_file, pin;
-  reactor::Duration limit{30'000};  ///< a BMC may need 11 s to report its new state
+  reactor::Duration limit{30'000};  ///< an old iDRAC needs 12 s for one answer
+
+  friend bool operator==(const RedfishSettings&, const RedfishSettings&) = default;
 };
 
 /// CIM_PowerManagementService of Intel AMT.
@@ -108,6 +117,8 @@ struct AmtSettings {
   std::string user = "admin", password_file;
   std::string ca_file, pin;         ///< see RedfishSettings
   reactor::Duration limit{30'000};  ///< sleeping firmware misses the first requests
+
+  friend bool operator==(const AmtSettings&, const AmtSettings&) = default;
 };
 
 using WakeMethodSettings =
@@ -134,7 +145,7 @@ struct WakeSettings {
   std::int64_t operations = 16;               ///< most power operations at a time, in the pool
   reactor::Duration command_timeout{10'000};  ///< time limit of one command
   std::map<actors::HostId, HostPower> hosts;
-  IpmiSettings bmc{};  ///< the login for the BMCs that hosts have reported; its address is not used
+  IpmiSettings bmc{};  ///< for the BMCs that hosts have reported; its address is not used
 };
 
 /// The command that sends alerts to people. It runs without a shell.

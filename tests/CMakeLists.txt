@@ -66,7 +66,7 @@ nemuri_tests(os drivers_os)
 nemuri_tests(local drivers_local)
 nemuri_tests(energy drivers_energy)
 nemuri_tests(archive drivers_archive)
-nemuri_tests(power SUITE power drivers_power)
+nemuri_tests(power SUITE power drivers_power PkgConfig::MICROHTTPD)
 target_sources(power_tests PRIVATE power/ipmi_sim/sim_bmc.cpp)
 # Loaded by ipmi_sim, which has no sanitizer.
 add_library(bmc_commands MODULE EXCLUDE_FROM_ALL power/ipmi_sim/more_commands.cpp)

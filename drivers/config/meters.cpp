@@ -21,15 +21,22 @@ TextFault bad_pointer(const std::string& text) {
   return "'" + text + "' is no JSON pointer; expected one such as /meters/0/power";
 }
 
-TextFault bad_meter(const MeterSettings& meter, const Loaded& in,
-                    const std::set<std::string>& metered) {
+// True if both entries read the same number for the same target, which would then count twice.
+bool is_same_reading(const MeterSettings& a, const MeterSettings& b) {
+  return a.target() == b.target() && a.url == b.url && a.command == b.command && a.json == b.json &&
+         a.metric == b.metric;
+}
+
+TextFault bad_meter(const MeterSettings& meter, const Loaded& in) {
   const std::string& name = meter.target();
   const bool is_host = in.drivers.wake.hosts.contains({name});
   if (meter.host.empty() == meter.network_switch.empty()) return "needs either `host` or `switch`";
   if (is_host == meter.host.empty())
     return "'" + name + (is_host ? "' is a host, not a switch" : "' is no host; see `hosts:`");
-  if (metered.contains(name)) return "'" + name + "' has a meter already; keep one";
   if (meter.url.empty() == meter.command.empty()) return "needs either `url` or `command`";
+  const auto is_same = [&](const MeterSettings& other) { return is_same_reading(meter, other); };
+  if (std::ranges::any_of(in.drivers.energy.meters, is_same))
+    return "'" + name + "' has this meter already, and its watts would count twice; keep one";
   if (!meter.json.empty() && !meter.metric.empty()) return "has `json` and `metric`; keep one";
   if (meter.url.empty() && !(meter.json + meter.user).empty())
     return "`json` and `user` need a `url`";
@@ -52,7 +59,7 @@ void read_meter(Reader& reader, const YAML::Node& node, Loaded& into,
   const auto faulty = [&](const Setting& setting) {
     return reader.faulty(label + "." + setting.key);
   };
-  if (auto why = bad_meter(meter, into, metered); why && std::ranges::none_of(table, faulty))
+  if (auto why = bad_meter(meter, into); why && std::ranges::none_of(table, faulty))
     reader.fault(node.Mark(), label, *std::move(why));
   into.drivers.energy.meters.push_back(meter);
   metered.insert(meter.target());
@@ -62,7 +69,9 @@ void read_meter(Reader& reader, const YAML::Node& node, Loaded& into,
 
 Table meter_table(MeterSettings& meter) {
   return {
-      {"host", Text{&meter.host, bad_name}, "The host that the meter measures."},
+      {"host", Text{&meter.host, bad_name},
+       "The host that the meter measures. If a host has several meters, such as one for each power "
+       "supply, nemuri adds them up."},
       {"switch", Text{&meter.network_switch, bad_name},
        "Instead of `host`: any name for a network switch."},
       {"url", Text{&meter.url, bad_meter_url}, "nemuri reads this URL."},

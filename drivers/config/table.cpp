@@ -7,6 +7,7 @@
 #include "actors/policy/policy.h"
 #include "drivers/config/text_rules.h"
 #include "drivers/config/wake_method_rules.h"
+#include "drivers/config/wake_methods.h"
 
 namespace drivers::config {
 
@@ -389,7 +390,8 @@ Table settings_table(Loaded& into) {
   for (Table part : {basics(s, d), policies(s), admission(s), migration(s.migration, s.flapping),
                      power(s.power, d), host_health(s), alerts(s.alerts, d.alert), redis(d.redis),
                      replay(d.archive), libvirt(s, d.libvirt), openstack(d.openstack),
-                     bmc_login(d.wake.bmc), sockets(d.tail, d), energy(d.energy), for_lab_tests(s)})
+                     bmc_login(d.wake.bmc), ipmi_connection_table(d.wake.bmc, "bmc."),
+                     sockets(d.tail, d), energy(d.energy), for_lab_tests(s)})
     all.insert(all.end(), std::make_move_iterator(part.begin()),
                std::make_move_iterator(part.end()));
   return all;

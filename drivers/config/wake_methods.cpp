@@ -5,6 +5,7 @@
 #include <optional>
 #include <set>
 
+#include "actors/base/text.h"
 #include "drivers/config/spelling.h"
 #include "drivers/config/wake_method_rules.h"
 
@@ -20,11 +21,15 @@ Number port(std::int64_t& value) {
 Number limit(reactor::Duration& value) {
   return {&value, Measure::milliseconds, 100, 300'000};
 }
-Choice suite(std::int64_t& value) {
-  return {{"3", "17"},
-          [&value] { return std::to_string(value); },
-          [&value](const std::string& word) { value = std::stoi(word); }};
+Choice suite(std::optional<std::int64_t>& value) {
+  return {{"auto", "3", "17"},
+          [&value] { return value ? std::to_string(*value) : "auto"; },
+          [&value](const std::string& word) { value = actors::to_number(word); }};
 }
+
+constexpr std::string_view kTimeoutHelp =
+    "The time for one wake or one reading, with its "
+    "[retries](power.md#timeouts-retries-and-sessions).";
 
 Table table_of(ExecSettings& /*method*/) {
   return {};
@@ -44,8 +49,9 @@ Table table_of(IpmiSettings& method) {
           {"port", port(method.port), "UDP port."},
           {"user", Text{&method.user, bad_ipmi_user}, "A user with the privilege OPERATOR."},
           {"password_file", Text{&method.password_file, bad_secret}, "Secret of up to 20 bytes."},
-          {"cipher_suite", suite(method.cipher_suite), "Newer BMCs may take only 17."},
-          {"timeout", limit(method.limit), "Timeout of one request."}};
+          {"cipher_suite", suite(method.cipher_suite),
+           "`auto`: nemuri finds out which of the two the BMC takes."},
+          {"timeout", limit(method.limit), kTimeoutHelp}};
 }
 
 Table table_of(RedfishSettings& method) {
@@ -58,7 +64,7 @@ Table table_of(RedfishSettings& method) {
       {"ca_file", Text{&method.ca_file, bad_path},
        "CA certificates, instead of those of the system."},
       {"pin", Text{&method.pin, bad_pin}, "`sha256//...` of the BMC's own certificate."},
-      {"timeout", limit(method.limit), "Timeout of one request."}};
+      {"timeout", limit(method.limit), kTimeoutHelp}};
 }
 
 Table table_of(AmtSettings& method) {
@@ -68,7 +74,7 @@ Table table_of(AmtSettings& method) {
           {"password_file", Text{&method.password_file, bad_secret}, "Secret with the password."},
           {"ca_file", Text{&method.ca_file, bad_path}, "As for `redfish`."},
           {"pin", Text{&method.pin, bad_pin}, "As for `redfish`."},
-          {"timeout", limit(method.limit), "Timeout of one request. Use at least 20s."}};
+          {"timeout", limit(method.limit), "As for `redfish`. Use at least 20s."}};
 }
 
 template <std::size_t... I>
@@ -156,6 +162,15 @@ const std::vector<WakeMethodSettings>& wake_methods() {
 
 Table wake_method_table(WakeMethodSettings& method) {
   return std::visit([](auto& settings) { return table_of(settings); }, method);
+}
+
+Table ipmi_connection_table(IpmiSettings& method, const std::string& prefix) {
+  Table out = table_of(method);
+  std::erase_if(out,
+                [](const Setting& row) { return required_keys(IpmiSettings{}).contains(row.key); });
+  for (Setting& row : out)
+    row.key.insert(0, prefix);
+  return out;
 }
 
 std::string label_of(const std::string& key, std::size_t place, const WakeMethodSettings& method) {

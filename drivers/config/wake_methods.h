@@ -14,6 +14,9 @@ std::set<std::string> required_keys(const WakeMethodSettings& method);
 /// The settings of one method. Empty for `exec`, which is an argument list.
 Table wake_method_table(WakeMethodSettings& method);
 
+/// The settings of `ipmi` besides its address and its login, with `prefix` before each key.
+Table ipmi_connection_table(IpmiSettings& method, const std::string& prefix);
+
 /// Reads a host's `wake` list. `key` names the list in faults, such as "hosts.h1.wake".
 void read_wake_methods(Reader& reader, const std::string& key, const YAML::Node& node,
                        std::vector<WakeMethodSettings>& into);

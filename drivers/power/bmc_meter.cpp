@@ -10,13 +10,9 @@ namespace {
 
 class BmcSource final : public MeterSource {
  public:
-  BmcSource(reactor::Loop& loop, std::string host, std::unique_ptr<PowerDriver> bmc,
-            reactor::Duration pause, Tell tell)
-      : loop_(loop),
-        host_(std::move(host)),
-        bmc_(std::move(bmc)),
-        first_pause_(pause),
-        tell_(std::move(tell)) {}
+  BmcSource(reactor::Loop& loop, std::unique_ptr<PowerDriver> bmc, reactor::Duration pause,
+            Tell tell)
+      : loop_(loop), bmc_(std::move(bmc)), first_pause_(pause), tell_(std::move(tell)) {}
 
   void ask() override {
     if (loop_.now() < not_before_) return;
@@ -25,7 +21,7 @@ class BmcSource final : public MeterSource {
     bmc_->measure([this, next](const reactor::Result<Milliwatts>& reading) {
       pause_ = reading.ok() ? reactor::Duration{} : pause_after(reading.error());
       not_before_ = std::max(next, loop_.now() + pause_);
-      tell_(host_, reading);
+      tell_(0, reading);
     });
   }
 
@@ -39,7 +35,6 @@ class BmcSource final : public MeterSource {
   }
 
   reactor::Loop& loop_;
-  const std::string host_;
   const std::unique_ptr<PowerDriver> bmc_;
   const reactor::Duration first_pause_;
   const Tell tell_;
@@ -49,10 +44,9 @@ class BmcSource final : public MeterSource {
 
 }  // namespace
 
-std::unique_ptr<MeterSource> bmc_source(reactor::Loop& loop, std::string host,
-                                        std::unique_ptr<PowerDriver> bmc, reactor::Duration pause,
-                                        MeterSource::Tell tell) {
-  return std::make_unique<BmcSource>(loop, std::move(host), std::move(bmc), pause, std::move(tell));
+std::unique_ptr<MeterSource> bmc_source(reactor::Loop& loop, std::unique_ptr<PowerDriver> bmc,
+                                        reactor::Duration pause, MeterSource::Tell tell) {
+  return std::make_unique<BmcSource>(loop, std::move(bmc), pause, std::move(tell));
 }
 
 }  // namespace drivers::power

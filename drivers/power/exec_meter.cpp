@@ -25,15 +25,16 @@ class ExecSource final : public MeterSource {
 
  private:
   void take(std::string_view lines) {
-    for (const MeterSettings& meter : meters_)
-      if (const auto reading = reading_in(lines, meter)) tell_(meter.target(), *reading);
+    for (std::size_t place = 0; place < meters_.size(); ++place)
+      if (const auto reading = reading_in(lines, meters_[place])) tell_(place, *reading);
   }
 
   void ended(const os::ChildResult& result) {
     if (result.good()) return take(result.out);
-    for (const MeterSettings& meter : meters_)
-      tell_(meter.target(), reactor::Error{reactor::Errc::unreachable,
-                                           actors::in_quotes(describe(meter.command, result))});
+    const reactor::Error error{reactor::Errc::unreachable,
+                               actors::in_quotes(describe(meters_[0].command, result))};
+    for (std::size_t place = 0; place < meters_.size(); ++place)
+      tell_(place, error);
   }
 
   const std::vector<MeterSettings> meters_;

@@ -12,8 +12,9 @@ namespace drivers::power {
 
 class MeterSource {
  public:
-  /// Called on the loop with each reading. `target` is the name of a host or a switch.
-  using Tell = std::function<void(const std::string& target, const reactor::Result<Milliwatts>&)>;
+  /// Called on the loop with each reading. `place` is the index of the meter in the source's list,
+  /// and 0 for a BMC.
+  using Tell = std::function<void(std::size_t place, const reactor::Result<Milliwatts>&)>;
 
   virtual ~MeterSource() = default;
   /// Asks for new readings, unless the last request still runs.
@@ -23,9 +24,8 @@ class MeterSource {
 /// After an error, waits `pause` before the next request, and longer after each further error, up
 /// to ten minutes. After `refused` (such as a wrong password), waits ten minutes at once.
 /// After `busy`, does not wait.
-std::unique_ptr<MeterSource> bmc_source(reactor::Loop& loop, std::string host,
-                                        std::unique_ptr<PowerDriver> bmc, reactor::Duration pause,
-                                        MeterSource::Tell tell);
+std::unique_ptr<MeterSource> bmc_source(reactor::Loop& loop, std::unique_ptr<PowerDriver> bmc,
+                                        reactor::Duration pause, MeterSource::Tell tell);
 /// Reads meters that share one URL. `limit` is the time limit of one request.
 std::unique_ptr<MeterSource> http_source(reactor::Loop& loop, std::vector<MeterSettings> meters,
                                          reactor::Duration limit, MeterSource::Tell tell);

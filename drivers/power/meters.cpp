@@ -1,7 +1,8 @@
 #include "drivers/power/meters.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
-#include <functional>
 #include <utility>
 
 #include "actors/base/text.h"
@@ -42,8 +43,9 @@ Result<Power> Meters::state_of(const HostId& host, Milliwatts asleep_below) {
   const reactor::Error none{reactor::Errc::unreachable, "its watt meter has no fresh reading"};
   const auto target = targets_.find(host.text);
   if (target == targets_.end()) return none;
-  const auto& [source, last] = target->second;
-  source->ask();
+  for (const Gauge* gauge : target->second)
+    gauge->source->ask();
+  const actors::ports::MeterReading last = sum_of(target->second);
   if (!last.fault.empty() || last.power.count < 0 || loop_.now() - last.at > kFresh) return none;
   return last.power < asleep_below ? Power::asleep : Power::on;
 }
@@ -51,17 +53,18 @@ Result<Power> Meters::state_of(const HostId& host, Milliwatts asleep_below) {
 void Meters::configure(const DriverSettings& settings) {
   const EnergySettings& energy = settings.energy;
   targets_.clear();
-  sources_.clear();
+  std::list<Source> old = std::exchange(sources_, {});
   std::map<std::vector<std::string>, std::vector<MeterSettings>> by_source;
   for (const MeterSettings& meter : energy.meters) {
     const std::vector request{meter.url, meter.user, meter.password_file, meter.pin};
     by_source[meter.url.empty() ? meter.command : request].push_back(meter);
   }
   for (const auto& [source, sharing] : by_source)
-    add(sharing, energy.meter_every);
+    add({.meters = sharing, .every = energy.meter_every}, old);
   for (const auto& [host, power] : settings.wake.hosts)
     for (const WakeMethodSettings& method : power.wake)
-      if (energy.bmc && !targets_.contains(host.text)) add_bmc(host, method, energy.meter_every);
+      if (energy.bmc && !targets_.contains(host.text))
+        add({.host = host.text, .bmc = method, .every = energy.meter_every}, old);
   every_ = energy.meter_every;
   if (listener_ != nullptr) timer_.start({}, every_);
 }
@@ -71,46 +74,100 @@ void Meters::watch(actors::ports::MeterListener& listener) {
   timer_.start({}, every_);
 }
 
-void Meters::add(const std::vector<MeterSettings>& sharing, Duration every) {
-  const bool http = !sharing[0].url.empty();
+// A source with a fault begins anew, so that a reload ends its pause.
+void Meters::add(const SourceSettings& settings, std::list<Source>& old) {
+  const auto works = [](const Gauge& gauge) { return gauge.fault.empty(); };
+  const auto same = std::ranges::find_if(old, [&](const Source& source) {
+    return source.settings == settings && std::ranges::all_of(source.gauges, works);
+  });
+  if (same != old.end())
+    sources_.splice(sources_.end(), old, same);
+  else if (settings.bmc)
+    open_bmc(sources_.emplace_back(Source{settings}));
+  else
+    open_meters(sources_.emplace_back(Source{settings}));
+  if (sources_.back().reader == nullptr) return sources_.pop_back();
+  for (Gauge& gauge : sources_.back().gauges)
+    targets_[gauge.target].push_back(&gauge);
+}
+
+void Meters::open_meters(Source& source) {
+  const std::vector<MeterSettings>& meters = source.settings.meters;
+  const Duration every = source.settings.every;
+  const bool http = !meters[0].url.empty();
   const Duration limit = std::max(every * 3, Duration{10'000});
   const auto make = http ? http_source : exec_source;
-  sources_.push_back(make(loop_, sharing, limit, std::bind_front(&Meters::take, this)));
-  for (const MeterSettings& meter : sharing)
-    add_target(meter.target(),
-               {http ? "http" : "command", meter.accuracy_pct, every, meter.host.empty()});
+  source.reader = make(loop_, meters, limit, tell_of(source));
+  for (const MeterSettings& meter : meters)
+    source.gauges.push_back(
+        {meter.target(),
+         source.reader.get(),
+         {http ? "http" : "command", meter.accuracy_pct, every, meter.host.empty()}});
 }
 
-void Meters::add_bmc(const HostId& host, const WakeMethodSettings& method, Duration every) {
+// Leaves the source without a reader if its wake method cannot measure.
+void Meters::open_bmc(Source& source) {
   constexpr std::int64_t kAccuracyPct = 5;  // assumed: usual for the power supplies of servers
   constexpr Duration kFirstPause{30'000};
+  const WakeMethodSettings& method = *source.settings.bmc;
   auto bmc = make_driver(loop_, method, {});
   if (!bmc->measures()) return;
-  every = std::max(every, bmc->min_measure_interval());
-  sources_.push_back(bmc_source(loop_, host.text, std::move(bmc), kFirstPause,
-                                std::bind_front(&Meters::take, this)));
-  add_target(host.text, {std::string{kind_of(method)}, kAccuracyPct, every, false});
+  const Duration every = std::max(source.settings.every, bmc->min_measure_interval());
+  source.reader = bmc_source(loop_, std::move(bmc), kFirstPause, tell_of(source));
+  source.gauges.push_back({source.settings.host,
+                           source.reader.get(),
+                           {std::string{kind_of(method)}, kAccuracyPct, every, false}});
 }
 
-// The target belongs to the source that was added last.
-void Meters::add_target(const std::string& name, actors::ports::MeterFacts facts) {
-  targets_[name] = {sources_.back().get(), {{name}, {}, {}, std::move(facts), "no reading yet"}};
+MeterSource::Tell Meters::tell_of(Source& source) {
+  return [this, &source](std::size_t place, const Result<Milliwatts>& reading) {
+    take(source.gauges.at(place), reading);
+  };
 }
 
 // Asks all sources for readings. First tells the listener which meters have not answered yet.
 void Meters::ask() {
-  for (const auto& [name, target] : targets_)
-    if (target.last.at == reactor::Instant{}) listener_->read(target.last);
-  for (const auto& source : sources_)
-    source->ask();
+  const auto is_unread = [](const Gauge* gauge) { return gauge->at == reactor::Instant{}; };
+  for (const auto& [name, gauges] : targets_)
+    if (std::ranges::any_of(gauges, is_unread)) listener_->read(sum_of(gauges));
+  for (const Source& source : sources_)
+    source.reader->ask();
 }
 
-void Meters::take(const std::string& target, const Result<Milliwatts>& reading) {
-  actors::ports::MeterReading& last = targets_.at(target).last;
-  last.at = loop_.now();
-  last.power = reading.ok() ? reading.value() : Milliwatts{};
-  last.fault = reading.ok() ? "" : actors::clean(reading.error().detail);
-  listener_->read(last);
+// Passes a fault on at once, but a sum only when each of its meters has a new reading. Otherwise
+// one meter that works would keep the last watts of a silent one alive.
+void Meters::take(Gauge& gauge, const Result<Milliwatts>& reading) {
+  gauge.at = loop_.now();
+  gauge.power = reading.ok() ? reading.value() : Milliwatts{};
+  gauge.fault = reading.ok() ? "" : actors::clean(reading.error().detail);
+  gauge.is_new = true;
+  const std::vector<Gauge*>& gauges = targets_.at(gauge.target);
+  const bool is_complete = std::ranges::all_of(gauges, &Gauge::is_new);
+  if (is_complete || !reading.ok()) listener_->read(sum_of(gauges));
+  if (!is_complete) return;
+  for (Gauge* each : gauges)
+    each->is_new = false;
+}
+
+// A sum is as old as its oldest part, and as inaccurate as its worst meter. It has a fault if one
+// part has. A negative part is passed on instead of the sum, so that the accounts refuse it.
+actors::ports::MeterReading Meters::sum_of(const std::vector<Gauge*>& gauges) {
+  const Gauge& first = *gauges.front();
+  actors::ports::MeterReading sum{{first.target}, first.at, {}, first.facts};
+  Milliwatts lowest{};
+  for (const Gauge* gauge : gauges) {
+    sum.at = std::min(sum.at, gauge->at);
+    sum.power.count += gauge->power.count;
+    lowest = std::min(lowest, gauge->power);
+    sum.meter.accuracy_pct = std::max(sum.meter.accuracy_pct, gauge->facts.accuracy_pct);
+    if (gauge->facts.source != first.facts.source) sum.meter.source = "mixed";
+    if (sum.fault.empty()) sum.fault = gauge->fault;
+  }
+  if (lowest.count < 0) sum.power = lowest;
+  if (sum.fault.empty()) return sum;
+  sum.power = {};
+  if (gauges.size() > 1) sum.fault = fmt::format("one of {} meters: {}", gauges.size(), sum.fault);
+  return sum;
 }
 
 }  // namespace drivers::power

@@ -1,7 +1,10 @@
 // All watt meters of the pool: those in `meters` of conf.yaml, and the BMCs of the other hosts.
+// A host or a switch is a *target*. If a target has several meters, its reading is their sum.
 #pragma once
 
+#include <list>
 #include <map>
+#include <optional>
 
 #include "actors/ports/meter.h"
 #include "drivers/power/meter_source.h"
@@ -16,6 +19,7 @@ class Meters final : public actors::ports::Meter {
 
   /// No meter is asked before this call, so a standby leaves the BMCs alone.
   void watch(actors::ports::MeterListener& listener) override;
+  /// Sources that work and have not changed keep their sessions, and their commands keep running.
   void configure(const DriverSettings& settings);
 
   /// Reads the power state of a host from its watts (`suspend.verify: watts`).
@@ -23,23 +27,43 @@ class Meters final : public actors::ports::Meter {
 
  private:
   class StateReader;
-  struct Target {
-    MeterSource* source;
-    actors::ports::MeterReading last;
+  /// The last reading of one meter.
+  struct Gauge {
+    std::string target;
+    MeterSource* source = nullptr;
+    actors::ports::MeterFacts facts;
+    reactor::Instant at{};  ///< the default: there is no reading yet
+    Milliwatts power{};
+    std::string fault = "no reading yet";
+    bool is_new = false;  ///< the listener has not got this reading yet
+  };
+  /// What conf.yaml says about a source: the meters that share it, or a host and its BMC.
+  struct SourceSettings {
+    std::vector<MeterSettings> meters{};
+    std::string host{};
+    std::optional<WakeMethodSettings> bmc{};
+    reactor::Duration every{};
+    bool operator==(const SourceSettings&) const = default;
+  };
+  struct Source {
+    SourceSettings settings;
+    std::vector<Gauge> gauges{};
+    std::unique_ptr<MeterSource> reader{};
   };
 
-  void add(const std::vector<MeterSettings>& sharing, reactor::Duration every);
-  void add_bmc(const actors::HostId& host, const WakeMethodSettings& method,
-               reactor::Duration every);
-  void add_target(const std::string& name, actors::ports::MeterFacts facts);
+  void add(const SourceSettings& settings, std::list<Source>& old);
+  void open_meters(Source& source);
+  void open_bmc(Source& source);
+  MeterSource::Tell tell_of(Source& source);
   void ask();
-  void take(const std::string& target, const reactor::Result<Milliwatts>& reading);
+  void take(Gauge& gauge, const reactor::Result<Milliwatts>& reading);
+  static actors::ports::MeterReading sum_of(const std::vector<Gauge*>& gauges);
   reactor::Result<Power> state_of(const actors::HostId& host, Milliwatts asleep_below);
 
   reactor::Loop& loop_;
   actors::ports::MeterListener* listener_ = nullptr;
-  std::map<std::string, Target> targets_;
-  std::vector<std::unique_ptr<MeterSource>> sources_;
+  std::list<Source> sources_;
+  std::map<std::string, std::vector<Gauge*>> targets_;
   reactor::Duration every_{};
   reactor::Timer timer_;
 };

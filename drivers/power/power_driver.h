@@ -28,6 +28,10 @@ class PowerDriver {
   PowerDriver(const PowerDriver&) = delete;
   PowerDriver& operator=(const PowerDriver&) = delete;
 
+  /// True if `other` has the same settings, and this driver has something to keep, such as a
+  /// session. A reload of conf.yaml then keeps this driver instead of `other`.
+  virtual bool is_same_as(const PowerDriver& /*other*/) const { return false; }
+
   /// Asks the host to wake; harmless if it is awake. Success: the request was sent, or the host
   /// reads on, even if the request was refused.
   /// Errors: refused (the text says what to do), unreachable (no answer, nothing was done),

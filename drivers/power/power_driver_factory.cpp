@@ -1,8 +1,7 @@
 #include "drivers/power/power_driver_factory.h"
 
+#include "drivers/power/bmc_driver.h"
 #include "drivers/power/exec_driver.h"
-#include "drivers/power/ipmi_driver.h"
-#include "drivers/power/redfish_driver.h"
 
 namespace drivers::power {
 
@@ -17,15 +16,12 @@ struct Maker {
     return std::make_unique<ExecDriver>(
         loop, ExecDriver::Commands{.wake = settings.argv, .read = {}}, command_timeout);
   }
-  Made operator()(const IpmiSettings& settings) const {
-    return std::make_unique<IpmiDriver>(loop, settings);
-  }
-  Made operator()(const RedfishSettings& settings) const {
-    return std::make_unique<RedfishDriver>(loop, settings);
-  }
   template <class Settings>
   Made operator()(const Settings& settings) const {
-    return std::make_unique<ThreadedDriver<Settings>>(loop, settings);
+    if constexpr (Settings::kReads)
+      return std::make_unique<BmcDriver>(loop, settings);
+    else
+      return std::make_unique<ThreadedDriver<Settings>>(loop, settings);
   }
 };
 

@@ -103,6 +103,10 @@ Root read_root(std::string_view body) {
           linked(field(all, "Systems"), "/redfish/v1/Systems")};
 }
 
+std::string read_own_path(std::string_view body) {
+  return linked(parse(body));
+}
+
 Result<std::string> only_system(std::string_view body) {
   const json all = parse(body);
   Words paths;

@@ -23,6 +23,9 @@ struct Root {
 };
 Root read_root(std::string_view body);
 
+/// The path that a resource gives for itself, in `@odata.id`. Empty: it gives none.
+std::string read_own_path(std::string_view body);
+
 /// The path of the only member of the collection of systems. Errors: refused (none, or several).
 reactor::Result<std::string> only_system(std::string_view body);
 

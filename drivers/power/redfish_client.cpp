@@ -3,34 +3,29 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
-#include "drivers/power/secret.h"
-
 namespace drivers::power {
 
 namespace {
 
-using reactor::Duration;
 using reactor::Errc;
 using reactor::Error;
 using reactor::Result;
-using std::chrono::steady_clock;
 using Method = http::Request::Method;
 
 constexpr const char* kRoot = "/redfish/v1/";
 constexpr int kMaxRedirects = 3;
-
-bool is_login_refused(int status) {
-  return status == 401 || status == 403;
-}
 
 bool has_no_sessions(const http::Answer& answer) {
   return answer.status == 404 || answer.status == 405 || answer.status == 501 ||
          redfish::is_session_limit(answer.body);
 }
 
-// True if the BMC may accept the same request a little later.
-bool is_busy(int status) {
-  return status == 409 || status == 429 || (status >= 500 && status != 501);
+bool refuses_login(const http::Answer& answer) {
+  return (answer.status == http::kUnauthorized || answer.status == 403) && !has_no_sessions(answer);
+}
+
+bool is_unauthorized(const Result<http::Answer>& result) {
+  return result.ok() && result.value().status == http::kUnauthorized;
 }
 
 /// The path at which to repeat a request. Empty: the answer is no redirect that we follow.
@@ -55,113 +50,128 @@ std::optional<Error> fault_of(const Result<http::Answer>& result) {
   if (answer.status / 100 == 3)
     return Error{Errc::refused, "the BMC redirects to '" + answer.location.substr(0, 200) +
                                     "'; check the scheme, host and port in `url`"};
-  if (answer.status == 401)  // 403 has other causes too, such as a missing licence
+  if (answer.status == http::kUnauthorized)  // 403 has other causes too, such as a missing licence
     return Error{Errc::refused,
                  "login refused (HTTP status 401): check `user`, `password_file`, and that the "
                  "account is enabled"};
-  return Error{is_busy(answer.status) ? Errc::unreachable : Errc::refused,
-               redfish::explain(answer.status, answer.body)};
+  const std::string text = redfish::explain(answer.status, answer.body);
+  if (answer.status == 409) return Error{Errc::busy, text};
+  return Error{answer.is_overloaded() ? Errc::unreachable : Errc::refused, text};
 }
 
-Error fault_of_a_look(Error error) {
-  if (error.code == Errc::outcome_unknown) error.code = Errc::unreachable;
-  return error;
-}
-
-std::optional<Error> RedfishClient::log_in() {
-  const auto password = read_secret(settings_.password_file);
+// A BMC ends a session that was idle, and all sessions when it restarts. It has then not carried
+// out the request that it answers with 401 (DSP0266, "Session lifetime").
+Result<http::Answer> RedfishClient::ask(const Deadline& deadline, Method method,
+                                        const std::string& path, const std::string& body) {
+  const auto password = password_.read();
   if (!password.ok()) return password.error();
-  const auto links = root();
+  if (login_ && login_->password != password.value()) log_out(deadline);
+  if (login_ && !login_->token.empty()) {
+    auto result = send(deadline, method, path, body);
+    if (!is_unauthorized(result)) return result;
+    login_.reset();
+  }
+  if (!login_)
+    if (const auto fault = log_in(deadline, password.value())) return *fault;
+  auto result = send(deadline, method, path, body);
+  if (!is_unauthorized(result)) return result;
+  log_out(deadline);
+  return password_.refused(*fault_of(result));
+}
+
+// If the BMC gives no session but does not refuse the password either, Basic authentication is
+// used. iDRAC 7 and 8 answer 400 here. Huawei's iBMC names a new session only in the body.
+std::optional<Error> RedfishClient::log_in(const Deadline& deadline, const std::string& password) {
+  const auto links = root(deadline);
   if (!links.ok()) return links.error();
-  const nlohmann::json login{{"UserName", settings_.user}, {"Password", password.value()}};
+  const nlohmann::json login{{"UserName", settings_.user}, {"Password", password}};
   constexpr auto kReplace = nlohmann::json::error_handler_t::replace;
   const auto result =
-      ask(Method::post, links.value().sessions, login.dump(-1, ' ', false, kReplace));
-  if (!result.ok()) return fault_of_a_look(result.error());
-  return take_session(result.value(), password.value());
-}
-
-std::optional<Error> RedfishClient::log_in_without_session() {
-  const auto password = read_secret(settings_.password_file);
-  if (!password.ok()) return password.error();
-  login_ = {http::Login::Kind::basic, settings_.user, password.value()};
-  return std::nullopt;
-}
-
-std::optional<Error> RedfishClient::take_session(const http::Answer& answer,
-                                                 const std::string& password) {
-  if (is_login_refused(answer.status) && !has_no_sessions(answer)) return fault_of(answer);
-  if (answer.good() && !answer.auth_token.empty()) {
-    token_ = answer.auth_token;
-    session_ = redfish::path_of(answer.location);
-  } else {
-    login_ = {http::Login::Kind::basic, settings_.user, password};
-    sends_password_again_ = !answer.good() && !has_no_sessions(answer);
+      send(deadline, Method::post, links.value().sessions, login.dump(-1, ' ', false, kReplace));
+  if (!result.ok()) {
+    Error error = result.error();
+    if (error.code == Errc::outcome_unknown) error.code = Errc::unreachable;  // for the host
+    return error;
   }
+  const http::Answer& answer = result.value();
+  if (refuses_login(answer)) return password_.refused(*fault_of(answer));
+  login_ = Login{password};
+  if (!answer.good() || answer.auth_token.empty()) return std::nullopt;
+  login_->token = answer.auth_token;
+  login_->session = redfish::path_of(answer.location);
+  if (login_->session.empty()) login_->session = redfish::read_own_path(answer.body);
   return std::nullopt;
 }
 
-Result<redfish::Root> RedfishClient::root() {
+void RedfishClient::log_out(const Deadline& deadline) {
+  if (has_session()) static_cast<void>(send(deadline, Method::del, login_->session));
+  login_.reset();
+}
+
+void RedfishClient::start_over(const Deadline& deadline) {
+  log_out(deadline);
+  root_.reset();
+  system_ = settings_.system;
+}
+
+// The root is public, and is read before the login. Some iDRACs answer 401 all the same, and
+// read_root() then gives the usual paths.
+Result<redfish::Root> RedfishClient::root(const Deadline& deadline) {
   if (root_) return *root_;
-  const auto answer = ask(Method::get, kRoot);
-  if (!answer.ok()) return fault_of_a_look(answer.error());
+  const auto answer = send(deadline, Method::get, kRoot);
+  if (!answer.ok()) return answer.error();
   return root_.emplace(redfish::read_root(answer.value().body));
 }
 
-Result<std::string> RedfishClient::find_system() {
-  const auto links = root();
+Result<std::string> RedfishClient::find_system(const Deadline& deadline) {
+  if (const auto password = password_.read(); !password.ok()) return password.error();
+  const auto links = root(deadline);
   if (!links.ok()) return links.error();
-  const auto answer = ask(Method::get, links.value().systems);
-  if (const auto fault = fault_of(answer)) return fault_of_a_look(*fault);
+  const auto answer = ask(deadline, Method::get, links.value().systems);
+  if (const auto fault = fault_of(answer)) return *fault;
   return redfish::only_system(answer.value().body);
 }
 
-void RedfishClient::log_out() {
-  if (session_.empty()) return;
-  deadline_ = steady_clock::now() + logout_limit();
-  static_cast<void>(ask(Method::del, session_));
+Result<redfish::System> RedfishClient::look(const Deadline& deadline) {
+  if (system_.empty()) {
+    const auto found = find_system(deadline);
+    if (!found.ok()) return found.error();
+    system_ = found.value();
+  }
+  const auto result = ask(deadline, Method::get, system_);
+  if (const auto fault = fault_of(result)) return *fault;
+  return redfish::read_system(result.value().body);
 }
 
-Result<http::Answer> RedfishClient::ask(Method method, const std::string& path,
-                                        const std::string& body) {
+Result<http::Answer> RedfishClient::send(const Deadline& deadline, Method method,
+                                         const std::string& path, const std::string& body) {
+  http_.stop_by(deadline.stop());
   std::string at = path;
   for (int redirects = 0;; ++redirects) {
-    auto result = ask_once(method, at, body);
+    http::Request request = request_for(method, at, body);
+    request.limit = deadline.left();
+    request.connect_limit = deadline.connect_timeout();
+    auto result = http_.ask(request);
     if (!result.ok() || redirects == kMaxRedirects) return result;
     at = redirected(method, settings_.url, at, result.value());
     if (at.empty()) return result;
   }
 }
 
-Result<http::Answer> RedfishClient::ask_once(Method method, const std::string& path,
-                                             const std::string& body) {
+http::Request RedfishClient::request_for(Method method, const std::string& path,
+                                         const std::string& body) const {
   http::Request request;
   request.method = method;
   request.url = settings_.url + path;
   request.body = body;
   request.headers = {"Accept: application/json", "OData-Version: 4.0"};
-  if (method == Method::post) request.headers.emplace_back("Content-Type: application/json");
-  if (!token_.empty()) request.headers.push_back("X-Auth-Token: " + token_);
-  if (path != kRoot) request.login = login_;  // the root is public, and wrong passwords are counted
   request.trust = {settings_.ca_file, settings_.pin};
-  request.limit = std::min(settings_.limit / 3, time_left());
-  return http_.ask(request);
-}
-
-Result<redfish::System> RedfishClient::look() {
-  if (system_.empty()) {
-    const auto found = find_system();
-    if (!found.ok()) return found.error();
-    system_ = found.value();
-  }
-  const auto result = ask(Method::get, system_);
-  if (const auto fault = fault_of(result)) return fault_of_a_look(*fault);
-  return redfish::read_system(result.value().body);
-}
-
-Duration RedfishClient::time_left() const {
-  if (stop_.stop_requested()) return {};
-  return std::chrono::duration_cast<Duration>(deadline_ - steady_clock::now());
+  if (method == Method::post) request.headers.emplace_back("Content-Type: application/json");
+  if (login_ && login_->token.empty())
+    request.login = {http::Login::Kind::basic, settings_.user, login_->password};
+  else if (login_)
+    request.headers.push_back("X-Auth-Token: " + login_->token);
+  return request;
 }
 
 }  // namespace drivers::power

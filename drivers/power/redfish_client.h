@@ -1,68 +1,63 @@
-// One conversation with a BMC over Redfish. The client blocks: use a thread.
+// Sends requests to a BMC over Redfish, and logs in for them. The client blocks: use a thread.
 //
-// The client logs out at its end, because a BMC allows only a few sessions. Every request goes to
-// `url` of the settings: of a link or a redirect, the client uses only the path.
+// It prefers a session, because some BMCs write each login into their log, and with Basic
+// authentication each request is a login (github.com/mrlhansen/idrac_exporter/pull/137). Every
+// request goes to `url` of the settings: of a link or a redirect, the client uses only the path.
 #pragma once
 
-#include <chrono>
 #include <optional>
 
 #include "drivers/http/client.h"
+#include "drivers/power/bmc.h"
 #include "drivers/power/redfish.h"
-#include "drivers/settings.h"
+#include "drivers/power/secret.h"
 
 namespace drivers::power {
 
 /// None: the BMC accepted the request.
 std::optional<reactor::Error> fault_of(const reactor::Result<http::Answer>& result);
-/// Turns outcome_unknown into unreachable, because a login or a read cannot change the host.
-reactor::Error fault_of_a_look(reactor::Error error);
 
 class RedfishClient {
  public:
-  RedfishClient(const RedfishSettings& settings, http::Client& http, const std::stop_token& stop)
-      : settings_(settings),
-        stop_(stop),
-        http_(http),
-        system_(settings.system),
-        deadline_(std::chrono::steady_clock::now() + settings.limit - logout_limit()) {}
-  ~RedfishClient() { log_out(); }
-  RedfishClient(const RedfishClient&) = delete;
-  RedfishClient& operator=(const RedfishClient&) = delete;
+  explicit RedfishClient(RedfishSettings settings)
+      : settings_(std::move(settings)), password_(settings_.password_file) {}
 
-  /// Opens a session, or falls back to Basic authentication. Never retries a refused password.
-  std::optional<reactor::Error> log_in();
-  /// Sends the password with each request instead of taking a session.
-  std::optional<reactor::Error> log_in_without_session();
-  /// True if the BMC may have checked the password for a session, and now gets it again by Basic.
-  bool sends_password_again() const { return sends_password_again_; }
-  /// Follows a few redirects within the BMC.
-  reactor::Result<http::Answer> ask(http::Request::Method method, const std::string& path,
-                                    const std::string& body = {});
+  /// Logs in first if necessary, and again if the BMC has ended the session. Follows a few
+  /// redirects within the BMC. A refused login is an error, so no answer has the status 401. Only a
+  /// request with a body can fail with outcome_unknown.
+  reactor::Result<http::Answer> ask(const Deadline& deadline, http::Request::Method method,
+                                    const std::string& path, const std::string& body = {});
   /// Reads the host. Without `system` in the settings, the host is the only system of the BMC.
-  reactor::Result<redfish::System> look();
-  /// The time until the deadline. Zero if a stop was requested.
-  reactor::Duration time_left() const;
+  reactor::Result<redfish::System> look(const Deadline& deadline);
+
+  bool has_session() const { return login_ && !login_->session.empty(); }
+  /// Logs out, and forgets the BMC's paths and its kind of login.
+  void start_over(const Deadline& deadline);
 
  private:
-  std::optional<reactor::Error> take_session(const http::Answer& answer,
-                                             const std::string& password);
-  reactor::Result<redfish::Root> root();
-  reactor::Result<std::string> find_system();
-  reactor::Result<http::Answer> ask_once(http::Request::Method method, const std::string& path,
-                                         const std::string& body);
-  void log_out();
-  reactor::Duration logout_limit() const { return settings_.limit / 10; }
+  struct Login {
+    std::string password;
+    std::string token{};    ///< empty: the BMC gives no session, so each request has the password
+    std::string session{};  ///< the path for the logout; empty: there is none
+  };
 
-  const RedfishSettings& settings_;
-  const std::stop_token& stop_;
-  http::Client& http_;
-  std::string system_;  ///< path of the host; empty: not found yet
+  std::optional<reactor::Error> log_in(const Deadline& deadline, const std::string& password);
+  void log_out(const Deadline& deadline);
+  reactor::Result<redfish::Root> root(const Deadline& deadline);
+  reactor::Result<std::string> find_system(const Deadline& deadline);
+  /// Sends the request with the present login, and follows redirects.
+  reactor::Result<http::Answer> send(const Deadline& deadline, http::Request::Method method,
+                                     const std::string& path, const std::string& body = {});
+  http::Request request_for(http::Request::Method method, const std::string& path,
+                            const std::string& body) const;
+
+  const RedfishSettings settings_;
+  Password password_;
+  /// Its connection stays open, because a TLS handshake costs a BMC much more than a reading.
+  http::Client http_{{}};
   std::optional<redfish::Root> root_;
-  std::chrono::steady_clock::time_point deadline_;  ///< only the logout may end later
-  std::string token_, session_;                     ///< token and path of the session
-  http::Login login_;                               ///< for BMCs that give us no session
-  bool sends_password_again_ = false;
+  std::string system_ = settings_.system;  ///< path of the host; empty: not found yet
+  std::optional<Login> login_;
 };
 
 }  // namespace drivers::power

@@ -1,259 +1,187 @@
-// Wakes a host by its BMC, with ComputerSystem.Reset of Redfish.
-//
-// The power state decides whether a wake has worked, not the answer to the request. Some BMCs
-// accept On but ignore it while the host is switching off. Others refuse On because the host is on
-// already. Source: docs/power.md, "Redfish".
-#include "drivers/power/redfish_driver.h"
-
-#include <fmt/format.h>
-
+// Wakes a host by its BMC, with ComputerSystem.Reset of Redfish. Also reads the host's power state
+// and its watts. Source: DSP0266; docs/power.md, "Redfish".
 #include <algorithm>
 #include <optional>
+#include <utility>
+
+#include "drivers/power/bmc.h"
+#include "drivers/power/redfish_client.h"
 
 namespace drivers::power {
 
-namespace {
-
-using reactor::Duration;
 using reactor::Errc;
 using reactor::Error;
 using reactor::Result;
 using reactor::Unit;
-using std::chrono::steady_clock;
+
+namespace {
+
 using Method = http::Request::Method;
 
-/// Sends a request to a host that is not on, and reads the state until it is on.
-class PowerOn {
+class Redfish final : public Bmc {
  public:
-  PowerOn(RedfishClient& bmc, std::string target, redfish::Request request, Duration limit)
-      : bmc_(bmc),
-        target_(std::move(target)),
-        request_(request),
-        between_looks_(limit / 30),
-        between_requests_(limit / 3) {}  // a BMC may need 11 s to report a new state
+  explicit Redfish(const RedfishSettings& settings)
+      : url_(settings.url + settings.system), client_(settings) {}
 
-  Result<Unit> run(const Stop& stop);
+  Features features() const override { return {.power_off = true, .uuid = true, .watts = true}; }
+  std::string address() const override { return "redfish " + url_; }
+  std::string label() const override { return "Redfish " + url_; }
+  Result<Unit> power_on(const Deadline& deadline) override;
+  Result<Unit> power_off(const Deadline& deadline) override;
+  Result<Power> read(const Deadline& deadline) override;
+  bool stays_on(const Deadline& deadline) override;
+  Result<std::string> read_uuid(const Deadline& deadline) override;
+  Result<Milliwatts> measure(const Deadline& deadline) override {
+    return meters_.empty() ? find_meters(deadline) : ask_meters(deadline);
+  }
+  bool has_session() const override { return client_.has_session(); }
+  void start_over(const Deadline& deadline) override {
+    client_.start_over(deadline);
+    meters_.clear();
+  }
 
  private:
-  void send();
-  bool has_worked(const redfish::System& system) const;
-  bool is_refused() const { return fault_ && fault_->code == Errc::refused; }
-  bool is_hopeless() const;
-  bool should_repeat() const;
-  Error failure(const Result<redfish::System>& system) const;
+  /// A push of the power button that the power state does not show yet.
+  struct Push {
+    std::chrono::steady_clock::time_point at;
+    Result<Unit> result;
+  };
 
-  RedfishClient& bmc_;
-  const std::string target_;
-  const redfish::Request request_;
-  const Duration between_looks_, between_requests_;
-  steady_clock::time_point wait_until_;  ///< until then, the state may still change
-  int taken_ = 0;                        ///< requests that the BMC accepted, or may have accepted
-  std::optional<Error> fault_;           ///< of the last request
+  Result<redfish::System> look(const Deadline& deadline);
+  Result<redfish::Request> choose_request(redfish::System system, const Deadline& deadline);
+  Result<Unit> reset(const redfish::System& system, redfish::Request request,
+                     const Deadline& deadline);
+  Result<Unit> push_button(const redfish::System& system, const Deadline& deadline);
+  Result<Milliwatts> find_meters(const Deadline& deadline);
+  Result<Milliwatts> ask_meters(const Deadline& deadline);
+
+  const std::string url_;
+  RedfishClient client_;
+  std::vector<std::string> meters_;  ///< paths that may give watts, best first; empty: not known
+  std::optional<Push> push_;
 };
 
-Result<Unit> PowerOn::run(const Stop& stop) {
-  send();
-  std::optional<Result<redfish::System>> system;
-  for (;;) {
-    sleep_for(between_looks_, stop);
-    if (!system || bmc_.time_left() >= between_looks_) system = bmc_.look();
-    if (system->ok() && has_worked(system->value())) return Unit{};
-    if (is_hopeless() || bmc_.time_left() < 2 * between_looks_) return failure(*system);
-    if (system->ok() && should_repeat()) send();
+Result<redfish::System> Redfish::look(const Deadline& deadline) {
+  auto system = client_.look(deadline);
+  if (system.ok() && system.value().power == Power::on) push_.reset();
+  return system;
+}
+
+// Some boards report S3 as On. So a host that reads On gets one On, whose answer does not matter.
+// While a host goes down, a BMC may accept On and ignore it. The callers cannot notice that,
+// because such a host still reads as on. So the request has to be repeated here.
+Result<Unit> Redfish::power_on(const Deadline& deadline) {
+  const auto looked = look(deadline);
+  if (!looked.ok()) return looked.error();
+  const redfish::System& system = looked.value();
+  if (system.said == "PoweringOn") return Unit{};
+  const auto request = choose_request(system, deadline);
+  const bool offers_on = request.ok() && request.value() == redfish::Request::on;
+  if (system.said == "On") {
+    if (offers_on) static_cast<void>(reset(system, redfish::Request::on, deadline));
+    return Unit{};
   }
+  if (!request.ok()) return request.error();
+  if (!offers_on) return push_button(system, deadline);
+  Result<Unit> sent = reset(system, redfish::Request::on, deadline);
+  if (!sent.ok() || system.said != "PoweringOff") return sent;
+  return Error{Errc::outcome_unknown, "On was accepted, but PowerState still reads 'PoweringOff'"};
 }
 
-// Status 400 may mean that the host is on already, although PowerState does not show it yet. After
-// other refusals we do not wait, so that the next wake method starts soon.
-void PowerOn::send() {
-  wait_until_ = steady_clock::now() + between_requests_;
-  const auto answer = bmc_.ask(Method::post, target_, redfish::reset_body(request_));
-  fault_ = fault_of(answer);
-  if (!fault_ || fault_->code == Errc::outcome_unknown) ++taken_;
-  if (is_refused() && !(answer.ok() && answer.value().status == 400)) wait_until_ = {};
-}
-
-// If the BMC reports no state, one accepted request is enough.
-bool PowerOn::has_worked(const redfish::System& system) const {
-  return system.said == "On" || system.said == "PoweringOn" || (system.said.empty() && taken_ > 0);
-}
-
-bool PowerOn::is_hopeless() const {
-  return is_refused() && taken_ == 0 && steady_clock::now() >= wait_until_;
-}
-
-// A second push of the button could shut the host down, even if the first one got an error.
-bool PowerOn::should_repeat() const {
-  return request_ == redfish::Request::on && !is_refused() && steady_clock::now() >= wait_until_;
-}
-
-Error PowerOn::failure(const Result<redfish::System>& system) const {
-  if (taken_ == 0) return *fault_;
-  if (!system.ok()) return {Errc::outcome_unknown, system.error().detail};
-  return {Errc::outcome_unknown,
-          fmt::format("{} was taken {} times, but PowerState still reads '{}'",
-                      request_ == redfish::Request::on ? "On" : "PushPowerButton", taken_,
-                      system.value().said)};
-}
-
-Result<redfish::Request> request_for(RedfishClient& bmc, redfish::System system) {
+Result<redfish::Request> Redfish::choose_request(redfish::System system, const Deadline& deadline) {
   if (!system.allowed && !system.action_info.empty()) {
-    const auto info = bmc.ask(Method::get, system.action_info);
+    const auto info = client_.ask(deadline, Method::get, system.action_info);
     if (!fault_of(info)) system.allowed = redfish::read_action_info(info.value().body);
   }
   return redfish::choose(system);
 }
 
-// Some boards report S3 as On. So a host that reads On gets one On, whose answer does not matter.
-Unit wake_from_s3(RedfishClient& bmc, const redfish::System& system) {
-  const auto request = request_for(bmc, system);
-  if (request.ok() && request.value() == redfish::Request::on)
-    static_cast<void>(bmc.ask(Method::post, system.target, redfish::reset_body(request.value())));
-  return {};
+// A second push could shut the host down while its BMC still says Off. That also holds if the first
+// push got an error. So a push counts for a minute, or until the host has been seen on.
+Result<Unit> Redfish::push_button(const redfish::System& system, const Deadline& deadline) {
+  constexpr std::chrono::minutes kStateMayLag{1};
+  const bool is_pending = push_ && std::chrono::steady_clock::now() - push_->at < kStateMayLag;
+  if (is_pending) return push_->result;
+  Result<Unit> result = reset(system, redfish::Request::push_power_button, deadline);
+  push_ = Push{std::chrono::steady_clock::now(), result};
+  return result;
 }
 
-/// As RedfishClient::ask(), but 401 is an error: more requests could lock the account.
-Result<http::Answer> fetch(RedfishClient& bmc, const std::string& path) {
-  auto answer = bmc.ask(Method::get, path);
-  const auto fault = fault_of(answer);
-  if (fault && (!answer.ok() || answer.value().status == 401)) return fault_of_a_look(*fault);
-  return answer;
+// While the host changes its state, iDRAC refuses a reset with the status 409, and iLO with 400.
+Result<Unit> Redfish::reset(const redfish::System& system, redfish::Request request,
+                            const Deadline& deadline) {
+  const auto answer =
+      client_.ask(deadline, Method::post, system.target, redfish::reset_body(request));
+  auto fault = fault_of(answer);
+  if (!fault) return Unit{};
+  if (answer.ok() && answer.value().status == 400) fault->code = Errc::busy;
+  return *fault;
 }
 
-/// Moves the path that gives watts to the front. Forgets all paths if none of them answers.
-Result<Milliwatts> ask_meters(RedfishClient& bmc, std::vector<std::string>& meters) {
-  std::vector<std::string> paths = std::exchange(meters, {});
-  std::optional<Error> forbidden;
-  for (std::string& path : paths) {
-    const auto answer = fetch(bmc, path);
-    if (!answer.ok()) return answer.error();
-    if (answer.value().status == 403) forbidden = fault_of(answer);
-    if (!answer.value().good()) continue;
-    const auto reading = redfish::read_reading(answer.value().body);
-    if (reading) std::swap(path, paths.front());
-    meters = paths;
-    if (reading) return *reading;
-  }
-  return meters.empty() && forbidden ? *forbidden : Error{Errc::busy, kNoWatts};
-}
-
-// Asks only the host's first chassis. Another chassis may be a part of the host, such as one GPU.
-Result<Milliwatts> find_meters(RedfishClient& bmc, std::vector<std::string>& meters) {
-  const auto system = bmc.look();
-  if (!system.ok()) return system.error();
-  const Error no_meter{system.value().power == Power::off ? Errc::busy : Errc::unreachable,
-                       kNoWatts};
-  if (system.value().chassis.empty()) return no_meter;
-  const auto answer = fetch(bmc, system.value().chassis);
-  if (!answer.ok()) return answer.error();
-  const auto chassis = redfish::read_chassis(system.value().chassis, answer.value().body);
-  meters = chassis.meters;
-  auto reading = ask_meters(bmc, meters);
-  const bool has_none = meters.empty() && !chassis.links_a_meter;
-  return has_none && reading.error().code == Errc::busy ? no_meter : reading;
-}
-
-}  // namespace
-
-// Some BMCs answer a wrong password with 400, and Basic authentication then tries it a second time.
-// To not lock the account faster, the next call repeats the error without asking the BMC.
-Result<redfish::System> RedfishDriver::log_in_and_look(RedfishClient& bmc) {
-  if (const auto refusal = std::exchange(refusal_, {})) return *refusal;
-  if (const auto fault = bmc.log_in()) return *fault;
-  auto system = bmc.look();
-  if (!system.ok() && system.error().code == Errc::refused && bmc.sends_password_again())
-    refusal_ = system.error();
-  return system;
-}
-
-Result<Unit> RedfishDriver::wake_host(const Stop& stop) {
-  http::Client http{stop};
-  RedfishClient bmc{settings_, http, stop};
-  const auto looked = log_in_and_look(bmc);
-  if (!looked.ok()) return looked.error();
-  const redfish::System& system = looked.value();
-  if (system.said == "PoweringOn") return Unit{};
-  if (system.said == "On") return wake_from_s3(bmc, system);
-  const auto request = request_for(bmc, system);
-  if (!request.ok()) return request.error();
-  return PowerOn{bmc, system.target, request.value(), settings_.limit}.run(stop);
-}
-
-Result<Unit> RedfishDriver::force_off(const Stop& stop) {
-  http::Client http{stop};
-  RedfishClient bmc{settings_, http, stop};
-  const auto system = log_in_and_look(bmc);
+Result<Unit> Redfish::power_off(const Deadline& deadline) {
+  const auto system = look(deadline);
   if (!system.ok()) return system.error();
   if (system.value().target.empty())
     return Error{Errc::refused, "it offers no ComputerSystem.Reset"};
-  const auto fault = fault_of(bmc.ask(Method::post, system.value().target,
-                                      redfish::reset_body(redfish::Request::force_off)));
-  return fault ? Result<Unit>{*fault} : Unit{};
+  return reset(system.value(), redfish::Request::force_off, deadline);
 }
 
-Result<Power> RedfishDriver::read_power(const Stop& stop) {
-  http::Client http{stop};
-  RedfishClient bmc{settings_, http, stop};
-  const auto system = log_in_and_look(bmc);
+Result<Power> Redfish::read(const Deadline& deadline) {
+  const auto system = look(deadline);
   if (!system.ok()) return system.error();
   if (system.value().power) return *system.value().power;
   return Error{Errc::malformed, "PowerState is '" + system.value().said +
                                     "', not On, PoweringOn, PoweringOff, Off or Paused"};
 }
 
-Result<Milliwatts> RedfishDriver::read_watts(const Stop& stop) {
-  if (!meter_http_) meter_http_.emplace(stop);
-  meter_http_->stop_by(stop);
-  RedfishClient bmc{settings_, *meter_http_, stop};
-  if (const auto fault = bmc.log_in_without_session()) return *fault;
-  return meters_.empty() ? find_meters(bmc, meters_) : ask_meters(bmc, meters_);
+bool Redfish::stays_on(const Deadline& deadline) {
+  const auto system = look(deadline);
+  return system.ok() && (system.value().said == "On" || system.value().said == "PoweringOn");
 }
 
-Error RedfishDriver::named(const Error& error) const {
-  return {error.code, "Redfish " + settings_.url + settings_.system + ": " + error.detail};
+Result<std::string> Redfish::read_uuid(const Deadline& deadline) {
+  const auto system = look(deadline);
+  if (!system.ok()) return system.error();
+  return system.value().uuid;
 }
 
-// Reports a malformed answer as `refused`, because wake() has no error `malformed`.
-void RedfishDriver::wake(Done<Unit> done) {
-  call_.run(woken_, std::move(done), [this](const Stop& stop) -> Result<Unit> {
-    auto woken = wake_host(stop);
-    if (woken.ok()) return woken;
-    Error error = named(woken.error());
-    if (error.code == Errc::malformed) error.code = Errc::refused;
-    return error;
-  });
+// Asks only the host's first chassis. Another chassis may be a part of the host, such as one GPU.
+Result<Milliwatts> Redfish::find_meters(const Deadline& deadline) {
+  const auto system = look(deadline);
+  if (!system.ok()) return system.error();
+  const Error no_meter{system.value().power == Power::off ? Errc::busy : Errc::unreachable,
+                       kNoWatts};
+  if (system.value().chassis.empty()) return no_meter;
+  const auto answer = client_.ask(deadline, Method::get, system.value().chassis);
+  if (!answer.ok()) return answer.error();
+  const auto chassis = redfish::read_chassis(system.value().chassis, answer.value().body);
+  meters_ = chassis.meters;
+  auto reading = ask_meters(deadline);
+  const bool has_none = meters_.empty() && !chassis.links_a_meter;
+  return has_none && reading.error().code == Errc::busy ? no_meter : reading;
 }
 
-void RedfishDriver::power_off(Done<Unit> done) {
-  call_.run(woken_, std::move(done), [this](const Stop& stop) {
-    const auto sent = force_off(stop);
-    return sent.ok() ? sent : named(sent.error());
-  });
+// Moves the path that gives watts to the front. Forgets all paths if none of them answers.
+Result<Milliwatts> Redfish::ask_meters(const Deadline& deadline) {
+  std::vector<std::string> paths = std::exchange(meters_, {});
+  std::optional<Error> forbidden;
+  for (std::string& path : paths) {
+    const auto answer = client_.ask(deadline, Method::get, path);
+    if (!answer.ok()) return answer.error();
+    if (answer.value().status == 403) forbidden = fault_of(answer);
+    if (!answer.value().good()) continue;
+    const auto reading = redfish::read_reading(answer.value().body);
+    if (reading) std::swap(path, paths.front());
+    meters_ = paths;
+    if (reading) return *reading;
+  }
+  return meters_.empty() && forbidden ? *forbidden : Error{Errc::busy, kNoWatts};
 }
 
-void RedfishDriver::read(Done<Power> done) {
-  call_.run(power_, std::move(done), [this](const Stop& stop) {
-    const auto power = read_power(stop);
-    return power.ok() ? power : named(power.error());
-  });
-}
+}  // namespace
 
-void RedfishDriver::read_uuid(Done<std::string> done) {
-  call_.run(uuid_, std::move(done), [this](const Stop& stop) -> Result<std::string> {
-    http::Client http{stop};
-    RedfishClient bmc{settings_, http, stop};
-    const auto system = log_in_and_look(bmc);
-    if (!system.ok()) return named(system.error());
-    return system.value().uuid;
-  });
-}
-
-void RedfishDriver::measure(Done<Milliwatts> done) {
-  call_.keep_thread();
-  call_.run(reading_, std::move(done), [this](const Stop& stop) {
-    const auto reading = read_watts(stop);
-    return reading.ok() ? reading : named(reading.error());
-  });
+std::unique_ptr<Bmc> make_bmc(reactor::Loop& /*loop*/, const RedfishSettings& settings) {
+  return std::make_unique<Redfish>(settings);
 }
 
 }  // namespace drivers::power

@@ -112,6 +112,23 @@ Result<std::string> ipmi_password_file(const std::string& source) {
   return secret_file(source);
 }
 
+Result<std::string> Password::read() {
+  constexpr std::chrono::minutes kHoldBack{1};
+  auto password = read_secret(source_);
+  if (!password.ok()) return password;
+  const bool is_new = password.value() != last_read_;
+  if (is_new || std::chrono::steady_clock::now() - refused_at_ >= kHoldBack) refusal_.reset();
+  last_read_ = password.value();
+  if (refusal_) return *refusal_;
+  return password;
+}
+
+Error Password::refused(Error why) {
+  refusal_ = why;
+  refused_at_ = std::chrono::steady_clock::now();
+  return why;
+}
+
 std::set<std::string> faults_of_secrets(const HostPower& host) {
   Secrets secrets;
   add_secrets(host, secrets);

@@ -4,6 +4,8 @@
 // arguments, logs or errors.
 #pragma once
 
+#include <chrono>
+#include <optional>
 #include <set>
 #include <string>
 
@@ -24,6 +26,24 @@ reactor::Result<std::string> read_secret(const std::string& source);
 reactor::Result<std::string> secret_file(const std::string& source);
 /// The same, but also refuses a password that is too long for IPMI.
 reactor::Result<std::string> ipmi_password_file(const std::string& source);
+
+/// The password of one device. Devices lock an account after a few failed logins, and then no
+/// password wakes the host. So nemuri holds a password back for a minute after the device has
+/// refused it. A new password in the file is sent at once.
+class Password {
+ public:
+  explicit Password(std::string source) : source_(std::move(source)) {}
+
+  /// Call this before each request. Errors: those of read_secret(), or the last refusal.
+  reactor::Result<std::string> read();
+  /// Notes that the device has refused what read() returned last. Returns `why`.
+  reactor::Error refused(reactor::Error why);
+
+ private:
+  std::string source_, last_read_;
+  std::optional<reactor::Error> refusal_;  ///< of `last_read_`
+  std::chrono::steady_clock::time_point refused_at_;
+};
 
 /// Returns an error text for each password file of this host that cannot be used.
 std::set<std::string> faults_of_secrets(const HostPower& host);

@@ -48,4 +48,36 @@ void ThreadCall::end() {
   std::exchange(done_, nullptr)();
 }
 
+// The call owns itself. Its open libuv handle keeps the loop's destructor waiting.
+void run_in_background(reactor::Loop& loop, std::function<void(const Stop&)> function) {
+  auto* call = new ThreadCall{loop};
+  call->run(std::move(function), [call] { delete call; });
+}
+
+BlockingChild::BlockingChild(reactor::Loop& loop) : children_(loop) {
+  auto* asked = new uv_async_t{};
+  const auto start = [](uv_async_t* handle) { static_cast<BlockingChild*>(handle->data)->start(); };
+  INVARIANT(uv_async_init(loop.uv(), asked, start) == 0);
+  asked->data = this;
+  asked_.reset(asked);
+}
+
+os::ChildResult BlockingChild::run(const os::Command& command, const Stop& stop) {
+  std::unique_lock lock{mutex_};
+  command_ = command;
+  uv_async_send(asked_.get());
+  ended_.wait(lock, stop, [this] { return result_.has_value(); });
+  return std::exchange(result_, std::nullopt).value_or(os::ChildResult{});
+}
+
+void BlockingChild::start() {
+  const std::lock_guard lock{mutex_};
+  if (!command_) return;
+  children_.run(*std::exchange(command_, std::nullopt), [this](os::ChildResult result) {
+    const std::lock_guard ending{mutex_};
+    result_ = std::move(result);
+    ended_.notify_one();
+  });
+}
+
 }  // namespace drivers::power

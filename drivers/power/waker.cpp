@@ -21,6 +21,10 @@ std::string no_reader(const HostId& host) {
          " has no `power_command:` in conf.yaml, and no wake method that reads the power state";
 }
 
+std::string too_many() {
+  return std::to_string(kMaxWaiting) + " operations wait already; this one was not begun";
+}
+
 }  // namespace
 
 Waker::Waker(reactor::Loop& loop, PoolDrivers ways, std::int64_t operations)
@@ -31,26 +35,31 @@ Waker::Waker(reactor::Loop& loop, PoolDrivers ways, std::int64_t operations)
 void Waker::configure(PoolDrivers&& ways, std::int64_t operations) {
   INVARIANT(operations > 0);
   operations_ = static_cast<std::size_t>(operations);
-  hosts_.clear();
+  std::map<HostId, Host> old = std::exchange(hosts_, {});
   for (Slot& slot : slots_)
     slot.retired = true;
   for (auto& [host, of_host] : ways)
-    add(host, std::move(of_host));
+    add(host, std::move(of_host), old[host]);
   serve_.start({});
 }
 
-Waker::Slot* Waker::add(std::unique_ptr<PowerDriver> driver) {
+Waker::Slot* Waker::add(std::unique_ptr<PowerDriver> driver, const Host& old) {
+  for (Slot* slot : old.wake) {
+    if (!slot->driver->is_same_as(*driver)) continue;
+    slot->retired = false;
+    return slot;
+  }
   return &slots_.emplace_back(Slot{.driver = std::move(driver)});
 }
 
-void Waker::add(const HostId& host, HostDrivers ways) {
+void Waker::add(const HostId& host, HostDrivers ways, const Host& old) {
   Host& added = hosts_[host];
   for (auto& driver : ways.wake)
-    added.wake.push_back(add(std::move(driver)));
+    added.wake.push_back(add(std::move(driver), old));
   const auto reads = [](const Slot* slot) { return slot->driver->reads(); };
   const auto first = std::ranges::find_if(added.wake, reads);
   if (ways.reader != nullptr)
-    added.reader = add(std::move(ways.reader));
+    added.reader = add(std::move(ways.reader), old);
   else if (first != added.wake.end())
     added.reader = *first;
 }
@@ -62,7 +71,7 @@ void Waker::wake(const HostId& host, int driver, Done<Unit> done) {
                 "host " + host.text + " has no `wake:` in conf.yaml; give it one");
   const auto& ways = found->second.wake;
   const auto place = std::min(static_cast<std::size_t>(std::max(driver, 0)), ways.size() - 1);
-  enqueue(wakes_, *ways[place], std::move(done), &PowerDriver::wake);
+  share(wakes_, *ways[place], ways[place]->wakers, std::move(done), &PowerDriver::wake);
 }
 
 Waker::Slot* Waker::reader_of(const HostId& host) const {
@@ -95,14 +104,20 @@ void Waker::identify(const HostId& host, Done<BmcIdentity> done) {
 void Waker::read(const HostId& host, Done<Power> done) {
   Slot* reader = reader_of(host);
   if (reader == nullptr) return fail(std::move(done), Errc::refused, no_reader(host));
-  Slot& slot = *reader;
-  slot.readers.push_back(std::move(done));
-  if (slot.readers.size() > 1) return;
-  const Done<Power> tell_all = [&slot](const Result<Power>& result) {
-    for (const auto& waiting : std::exchange(slot.readers, {}))
-      waiting(result);
+  share(reads_, *reader, reader->readers, std::move(done), &PowerDriver::read);
+}
+
+template <class T>
+void Waker::share(Queue& queue, Slot& slot, std::vector<Done<T>>& waiting, Done<T> done,
+                  void (PowerDriver::*call)(Done<T>)) {
+  if (waiting.size() >= kMaxWaiting) return fail(std::move(done), Errc::unreachable, too_many());
+  waiting.push_back(std::move(done));
+  if (waiting.size() > 1) return;
+  const Done<T> tell_all = [&waiting](const Result<T>& result) {
+    for (const auto& caller : std::exchange(waiting, {}))
+      caller(result);
   };
-  enqueue(reads_, slot, tell_all, &PowerDriver::read);
+  enqueue(queue, slot, tell_all, call);
 }
 
 template <class T>
@@ -113,8 +128,7 @@ void Waker::fail(Done<T> done, Errc code, std::string detail) {
 template <class T>
 void Waker::enqueue(Queue& queue, Slot& slot, Done<T> done, void (PowerDriver::*call)(Done<T>)) {
   if (wakes_.size() + reads_.size() >= kMaxWaiting)
-    return fail(std::move(done), Errc::unreachable,
-                std::to_string(kMaxWaiting) + " operations wait already; this one was not begun");
+    return fail(std::move(done), Errc::unreachable, too_many());
   const auto finish = [this, &slot, done = std::move(done)](Result<T> result) {
     ended(slot);
     done(std::move(result));
@@ -136,7 +150,7 @@ void Waker::serve() {
   serve(wakes_);
   serve(reads_);
   std::erase_if(slots_, [](const Slot& slot) {
-    return slot.retired && slot.calls == 0 && slot.readers.empty();
+    return slot.retired && slot.calls == 0 && slot.readers.empty() && slot.wakers.empty();
   });
 }
 

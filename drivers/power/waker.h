@@ -2,7 +2,8 @@
 //
 // Only a limited number of operations run at the same time. Each driver runs one at a time, because
 // BMCs have few sessions. Other operations wait in limited queues, and wakes go before reads.
-// Source: power.md.
+// The controller repeats a wake sooner than a slow BMC answers. So a wake or a read that is asked
+// for again while it waits or runs is not repeated: all callers get its result. Source: power.md.
 #pragma once
 
 #include <list>
@@ -28,7 +29,8 @@ class Waker final : public actors::ports::HostWake {
   /// `operations`: how many may run at the same time, at least 1.
   Waker(reactor::Loop& loop, PoolDrivers ways, std::int64_t operations);
 
-  /// New settings for the next calls. Calls that run or wait keep the old ones.
+  /// New settings for the next calls. Calls that run or wait keep the old ones. The driver of an
+  /// unchanged BMC stays, with its session and with what it has learnt.
   void configure(PoolDrivers&& ways, std::int64_t operations);
 
   /// See ports::HostWake. Also fails with `unreachable` if kMaxWaiting operations already wait.
@@ -41,9 +43,10 @@ class Waker final : public actors::ports::HostWake {
   struct Slot {
     std::unique_ptr<PowerDriver> driver;
     bool busy = false;
-    std::size_t calls = 0;               ///< running or waiting
-    bool retired = false;                ///< deleted after its last call
-    std::vector<Done<Power>> readers{};  ///< they share one read, so a slow BMC gets no backlog
+    std::size_t calls = 0;                      ///< running or waiting
+    bool retired = false;                       ///< deleted after its last call
+    std::vector<Done<Power>> readers{};         ///< they share one read
+    std::vector<Done<reactor::Unit>> wakers{};  ///< they share one wake
   };
   struct Host {
     std::vector<Slot*> wake;
@@ -57,8 +60,13 @@ class Waker final : public actors::ports::HostWake {
 
   /// Null: nothing reads the power state of this host.
   Slot* reader_of(const actors::HostId& host) const;
-  Slot* add(std::unique_ptr<PowerDriver> driver);
-  void add(const actors::HostId& host, HostDrivers ways);
+  /// Returns the slot of `old` that has the same driver, or else a new slot.
+  Slot* add(std::unique_ptr<PowerDriver> driver, const Host& old);
+  void add(const actors::HostId& host, HostDrivers ways, const Host& old);
+  /// As enqueue(), but only the first of the `waiting` callers causes a call.
+  template <class T>
+  void share(Queue& queue, Slot& slot, std::vector<Done<T>>& waiting, Done<T> done,
+             void (PowerDriver::*call)(Done<T>));
   template <class T>
   void enqueue(Queue& queue, Slot& slot, Done<T> done, void (PowerDriver::*call)(Done<T>));
   template <class T>

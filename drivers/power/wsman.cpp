@@ -110,9 +110,10 @@ Result<Unit> read_power_state_change(std::string_view text) {
   const Answer answer{text};
   const auto value = answer.number("ReturnValue");
   if (!value) return answer.none("ReturnValue");
-  constexpr int kDone = 0, kJobStarted = 4096;
+  constexpr int kDone = 0, kTooSlow = 3, kInUse = 6, kJobStarted = 4096, kWrongState = 4097;
   if (*value == kDone || *value == kJobStarted) return Unit{};
-  return Error{Errc::refused,
+  const bool may_pass = *value == kTooSlow || *value == kInUse || *value == kWrongState;
+  return Error{may_pass ? Errc::busy : Errc::refused,
                "ReturnValue " + std::to_string(*value) + ", " + std::string{meaning(*value)}};
 }
 

@@ -23,8 +23,8 @@ std::string request_power_state_change(AskedState state, std::int64_t id);
 /// Writes a Get request for CIM_AssociatedPowerManagementService.
 std::string get_power_state(std::int64_t id);
 
-/// The result of a RequestPowerStateChange. Errors: refused (a ReturnValue other than 0 and 4096,
-/// or a fault), malformed.
+/// The result of a RequestPowerStateChange. Errors: busy (a ReturnValue that may pass), refused
+/// (another one than 0 and 4096, or a fault), malformed.
 reactor::Result<reactor::Unit> read_power_state_change(std::string_view text);
 
 /// The state of the host. S4 (7, hibernated) counts as off: its memory is on disk. Errors: refused

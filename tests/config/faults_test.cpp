@@ -178,7 +178,7 @@ const std::vector<Broken> kMethods{
      "4:70: hosts.h1.wake[1].ipmi.user: 'abcdefghijklmnop' is not a valid user name; allowed: up "
      "to 16"},
     {"unknown suite", "ipmi: {address: b, user: u, password_file: x, cipher_suite: 1}",
-     "4:98: hosts.h1.wake[1].ipmi.cipher_suite: '1' is not known here; choose one of: 3, 17"},
+     "4:98: hosts.h1.wake[1].ipmi.cipher_suite: '1' is not known here; choose one of: auto, 3, 17"},
     {"port too large", "ipmi: {address: b, user: u, password_file: x, port: 65536}",
      "4:90: hosts.h1.wake[1].ipmi.port: 65536 is out of range; allowed: 1..65535"},
     {"limit beyond its turn", "ipmi: {address: b, user: u, password_file: x, timeout: 2m}",

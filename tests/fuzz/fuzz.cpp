@@ -186,7 +186,7 @@ void power(Text text) {
   drivers::power::wsman::read_power_state_change(text);
   const auto ipmi = drivers::power::bytes_of(std::string{text});
   drivers::power::reading_of_dcmi(ipmi);
-  if (!ipmi.empty()) drivers::power::power_of_acpi(ipmi.front());
+  if (!ipmi.empty()) drivers::power::is_acpi_sleep(ipmi.front());
 }
 
 void trace(Text text) {

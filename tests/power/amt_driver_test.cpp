@@ -103,10 +103,27 @@ TEST_CASE("amt: 4097 is a success if the host is on, and an error if it sleeps")
   const Double on{"amt_double.py", {"--state", "2"}};
   CHECK(Fixture{on}.wake().ok());
   const Double asleep{"amt_double.py", {"--state", "4", "--always-return", "4097"}};
-  const auto result = Fixture{asleep}.wake();
+  const auto result = Fixture{asleep, 4s}.wake();
   REQUIRE_FALSE(result.ok());
   CHECK(result.error().code == Errc::refused);
   CHECK(has(result.error().detail, "ReturnValue 4097, invalid state transition"));
+}
+
+TEST_CASE("amt: 4097 while the host is still going down: asked again") {
+  const Double firmware{"amt_double.py", {"--state", "4", "--refusals", "2"}};
+  Fixture fixture{firmware, 6s};
+  CHECK(fixture.wake().ok());
+  CHECK(fixture.read().value() == Power::on);
+  CHECK(firmware.log("change").size() == 3);
+}
+
+TEST_CASE("amt: one login serves many requests") {
+  const Double firmware{"amt_double.py"};
+  Fixture fixture{firmware};
+  CHECK(fixture.read().value() == Power::off);
+  CHECK(fixture.wake().ok());
+  CHECK(fixture.read().value() == Power::on);
+  CHECK(firmware.log("unauthorized").size() == 1);
 }
 
 TEST_CASE("amt: other ReturnValues: refused, once") {

@@ -66,3 +66,23 @@ TEST_CASE_TEMPLATE("http drivers: a driver that goes with a call in flight: drop
   fixture.running.run_for(20ms);
   CHECK(called == 0);
 }
+
+TEST_CASE_TEMPLATE("http drivers: a refused password is held back, and a new one is tried at once",
+                   Fixture, AmtFixture, RedfishFixture) {
+  const Double bmc{Fixture::kDouble};
+  Fixture fixture{bmc, 30s, "outdated"};
+  CHECK(has(fixture.wake().error().detail, "login refused"));
+  const auto requests = [&] { return bmc.log("asked").size() + bmc.log("unauthorized").size(); };
+  const std::size_t before = requests();
+  CHECK(has(fixture.read().error().detail, "login refused"));
+  CHECK(has(fixture.wake().error().detail, "login refused"));
+  CHECK(requests() == before);
+  fixture.secret.write("secret");
+  CHECK(fixture.wake().ok());
+}
+
+TEST_CASE_TEMPLATE("http drivers: a BMC that drops its first connections is asked again", Fixture,
+                   AmtFixture, RedfishFixture) {
+  const Double bmc{Fixture::kDouble, {"--silent", "0.4"}};
+  CHECK(Fixture{bmc, 6s}.read().value() == drivers::power::Power::off);
+}

@@ -3,13 +3,13 @@
 
 #include <memory>
 
-#include "drivers/power/redfish_driver.h"
+#include "drivers/power/bmc_driver.h"
 #include "tests/power/answers.h"
 #include "tests/power/double.h"
 
-template <class Settings, class Driver = drivers::power::ThreadedDriver<Settings>>
+template <class Settings>
 struct HttpFixture {
-  using PowerDriver = Driver;
+  using PowerDriver = drivers::power::BmcDriver;
   explicit HttpFixture(const std::string& url, reactor::Duration limit = reactor::Duration{30'000},
                        const char* password = "secret") {
     settings.url = url;
@@ -46,7 +46,7 @@ struct AmtFixture : HttpFixture<drivers::AmtSettings> {
   using HttpFixture::HttpFixture;
 };
 
-struct RedfishFixture : HttpFixture<drivers::RedfishSettings, drivers::power::RedfishDriver> {
+struct RedfishFixture : HttpFixture<drivers::RedfishSettings> {
   static constexpr const char* kDouble = "redfish_double.py";
   template <class... Words>
   explicit RedfishFixture(const Words&... words) : HttpFixture(words...) {

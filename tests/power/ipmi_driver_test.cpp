@@ -3,6 +3,7 @@
 
 #include <unistd.h>
 
+#include "drivers/power/bmc_driver.h"
 #include "tests/power/answers.h"
 #include "tests/power/ipmi_relay.h"
 #include "tests/stopwatch.h"
@@ -19,16 +20,54 @@ using Bytes = std::vector<std::uint8_t>;
 
 struct Fixture {
   Result<Unit> wake(const drivers::IpmiSettings& settings) {
-    IpmiDriver driver{running.loop, settings};
+    BmcDriver driver{running.loop, settings};
     return answer_of<Unit>(running, [&](auto done) { driver.wake(done); });
   }
   Result<Power> read(const drivers::IpmiSettings& settings) {
-    IpmiDriver driver{running.loop, settings};
+    BmcDriver driver{running.loop, settings};
     return answer_of<Power>(running, [&](auto done) { driver.read(done); });
   }
 
   RunningLoop running;
 };
+
+/// Makes ipmi_sim look like a BMC that has only cipher suite 17, while this object lives. ipmi_sim
+/// has only suite 3, so a script in front of the real ipmitool swaps the two numbers.
+class SwappedSuites {
+ public:
+  SwappedSuites() {
+    const std::string script = folder_.file("ipmitool");
+    std::ofstream{script} << "#!/bin/sh\nPATH='" << path_ << "'\n"
+                          << "for word; do\n  shift\n  if [ \"$last\" = -C ]; then\n"
+                          << "    printf '%s ' \"$word\" >>" << folder_.file("suites") << "\n"
+                          << "    word=$((20 - word))\n  fi\n"
+                          << "  last=$word\n  set -- \"$@\" \"$word\"\ndone\n"
+                          << "exec ipmitool \"$@\"\n";
+    REQUIRE(chmod(script.c_str(), 0700) == 0);
+    setenv("PATH", (folder_.path.string() + ":" + path_).c_str(), 1);
+  }
+  ~SwappedSuites() { setenv("PATH", path_.c_str(), 1); }
+  SwappedSuites(const SwappedSuites&) = delete;
+  SwappedSuites& operator=(const SwappedSuites&) = delete;
+
+  /// The suites that nemuri has asked for.
+  std::string asked() const {
+    std::string out;
+    std::getline(std::ifstream{folder_.file("suites")}, out);
+    return out;
+  }
+
+ private:
+  TempFolder folder_;
+  const std::string path_ = std::getenv("PATH");
+};
+
+/// Retries are spread over the timeout, so a test that sees all of them needs a short one.
+drivers::IpmiSettings impatient(const SimBmc& bmc) {
+  drivers::IpmiSettings out = bmc.settings();
+  out.limit = 4s;
+  return out;
+}
 
 }  // namespace
 
@@ -46,7 +85,7 @@ TEST_CASE("ipmi: a host that is off: power up, and nothing else was asked of its
 TEST_CASE("ipmi: power off") {
   const SimBmc bmc;
   Fixture fixture;
-  IpmiDriver driver{fixture.running.loop, bmc.settings()};
+  BmcDriver driver{fixture.running.loop, bmc.settings()};
   CHECK(answer_of<Unit>(fixture.running, [&](auto done) { driver.power_off(done); }).ok());
   CHECK(fixture.read(bmc.settings()).value() == Power::off);
 }
@@ -54,7 +93,7 @@ TEST_CASE("ipmi: power off") {
 TEST_CASE("ipmi: the system's UUID") {
   const SimBmc bmc;
   Fixture fixture;
-  IpmiDriver driver{fixture.running.loop, bmc.settings()};
+  BmcDriver driver{fixture.running.loop, bmc.settings()};
   const auto uuid =
       answer_of<std::string>(fixture.running, [&](auto done) { driver.read_uuid(done); });
   CHECK(uuid.value() == "a123456789abcdefa123456789000001");
@@ -67,7 +106,7 @@ TEST_CASE("ipmi: a host that is up: harmless") {
   CHECK(was_only_woken(bmc));
 }
 
-TEST_CASE("ipmi: power state: as ACPI has it, where the BMC knows that") {
+TEST_CASE("ipmi: power state: asleep, too, where the BMC knows the ACPI state") {
   const SimBmc bmc;
   Fixture fixture;
   CHECK(fixture.read(bmc.settings()).value() == Power::on);
@@ -75,7 +114,27 @@ TEST_CASE("ipmi: power state: as ACPI has it, where the BMC knows that") {
   CHECK(fixture.read(bmc.settings()).value() == Power::asleep);
   bmc.put("power", "0\n");
   CHECK(fixture.read(bmc.settings()).value() == Power::off);
-  CHECK(bmc.log().empty());
+  CHECK(bmc.log().find("set") == std::string::npos);
+}
+
+TEST_CASE("ipmi: power state: the chassis wins over an outdated ACPI state") {
+  const SimBmc bmc;
+  Fixture fixture;
+  bmc.put("acpi", "5\n");
+  CHECK(fixture.read(bmc.settings()).value() == Power::on);
+  bmc.put("acpi", "1\n");
+  bmc.put("power", "0\n");
+  CHECK(fixture.read(bmc.settings()).value() == Power::off);
+}
+
+TEST_CASE("ipmi: power state: a BMC that lacks the ACPI state is asked for it only once") {
+  const SimBmc bmc{SimBmc::Knows::chassis_only};
+  Fixture fixture;
+  Relay relay{fixture.running, bmc.port};
+  BmcDriver driver{fixture.running.loop, through(relay, bmc.settings())};
+  for (int i = 0; i < 3; ++i)
+    CHECK(answer_of<Power>(fixture.running, [&](auto done) { driver.read(done); }).ok());
+  CHECK(relay.logins == 4);
 }
 
 TEST_CASE("ipmi: power state: the chassis has it else, and knows on and off") {
@@ -88,14 +147,25 @@ TEST_CASE("ipmi: power state: the chassis has it else, and knows on and off") {
 }
 
 TEST_CASE("ipmi: ACPI's states: all that the table has") {
-  for (const std::uint8_t on : Bytes{0x00, 0x20, 0x80})
-    CHECK(power_of_acpi(on) == Power::on);
   for (const std::uint8_t asleep : Bytes{0x01, 0x02, 0x03, 0x08, 0x09, 0x83})
-    CHECK(power_of_acpi(asleep) == Power::asleep);
-  for (const std::uint8_t off : Bytes{0x04, 0x05, 0x06, 0x07, 0x0a, 0x21})
-    CHECK(power_of_acpi(off) == Power::off);
-  for (const std::uint8_t unknown : Bytes{0x2a, 0x7f, 0x0b, 0xff})
-    CHECK_FALSE(power_of_acpi(unknown));
+    CHECK(is_acpi_sleep(asleep));
+  for (const std::uint8_t other :
+       Bytes{0x00, 0x20, 0x80, 0x04, 0x05, 0x06, 0x07, 0x0a, 0x21, 0x2a, 0x7f, 0x0b, 0xff})
+    CHECK_FALSE(is_acpi_sleep(other));
+}
+
+TEST_CASE("ipmi: power reading: watts that are marked as not active count while the host is on") {
+  const SimBmc bmc;
+  bmc.put("inactive", "1\n");
+  bmc.put("watts", "274\n");
+  Fixture fixture;
+  BmcDriver driver{fixture.running.loop, bmc.settings()};
+  const auto measure = [&] {
+    return answer_of<Milliwatts>(fixture.running, [&](auto done) { driver.measure(done); });
+  };
+  CHECK(measure().value().count == 274'000);
+  bmc.put("power", "0\n");
+  CHECK(measure().error().code == Errc::busy);
 }
 
 TEST_CASE("ipmi: power reading: missing for a while, or not supported") {
@@ -104,7 +174,7 @@ TEST_CASE("ipmi: power reading: missing for a while, or not supported") {
   Relay relay{fixture.running, bmc.port};
   drivers::IpmiSettings settings = through(relay, bmc.settings());
   settings.limit = 2s;
-  IpmiDriver driver{fixture.running.loop, settings};
+  BmcDriver driver{fixture.running.loop, settings};
   const auto measure = [&] {
     return answer_of<Milliwatts>(fixture.running, [&](auto done) { driver.measure(done); });
   };
@@ -127,7 +197,7 @@ TEST_CASE("ipmi: power reading: missing for a while, or not supported") {
 TEST_CASE("ipmi: power reading: none, where the BMC has no such command") {
   Fixture fixture;
   const auto measure = [&](const SimBmc& bmc) {
-    IpmiDriver driver{fixture.running.loop, bmc.settings()};
+    BmcDriver driver{fixture.running.loop, bmc.settings()};
     return answer_of<Milliwatts>(fixture.running, [&](auto done) { driver.measure(done); });
   };
   CHECK(measure(SimBmc{SimBmc::Knows::chassis_only}).error().code == Errc::refused);
@@ -169,11 +239,24 @@ TEST_CASE("ipmi: the BMC refuses: refused, with its completion code") {
   bmc.put("power", "0\n");
   bmc.put("refuse", "");
   Fixture fixture;
-  const auto result = fixture.wake(bmc.settings());
+  const auto result = fixture.wake(impatient(bmc));
   REQUIRE_FALSE(result.ok());
   CHECK(result.error().code == Errc::refused);
   CHECK(result.error().detail.find("completion code 255") != std::string::npos);
   CHECK(bmc.power() == "0");
+}
+
+TEST_CASE("ipmi: the BMC refuses for a moment: asked again") {
+  const SimBmc bmc;
+  bmc.put("power", "0\n");
+  bmc.put("refuse", "");
+  Fixture fixture;
+  fixture.running.loop.on_turn_end([&] {
+    if (bmc.log().find("get power") != std::string::npos) bmc.remove("refuse");
+  });
+  CHECK(fixture.wake(bmc.settings()).ok());
+  CHECK(bmc.power() == "1");
+  CHECK(bmc.log().find("set power") < bmc.log().find("get power"));
 }
 
 TEST_CASE("ipmi: the BMC refuses, but the host is on: success") {
@@ -183,7 +266,7 @@ TEST_CASE("ipmi: the BMC refuses, but the host is on: success") {
     Fixture fixture;
     CHECK(fixture.wake(bmc.settings()).ok());
     bmc.put("power", "3\n");
-    CHECK_FALSE(fixture.wake(bmc.settings()).ok());
+    CHECK_FALSE(fixture.wake(impatient(bmc)).ok());
   }
 }
 
@@ -233,6 +316,24 @@ TEST_CASE("ipmi: wrong password: refused after one login") {
   CHECK(relay.logins == 2);
 }
 
+TEST_CASE("ipmi: a refused password is held back, and a new one is tried at once") {
+  const SimBmc bmc;
+  const TempFolder folder;
+  Fixture fixture;
+  Relay relay{fixture.running, bmc.port};
+  drivers::IpmiSettings settings = through(relay, bmc.settings());
+  settings.password_file = private_file(folder, "outdated");
+  BmcDriver driver{fixture.running.loop, settings};
+  const auto read = [&] {
+    return answer_of<Power>(fixture.running, [&](auto done) { driver.read(done); });
+  };
+  for (int i = 0; i < 3; ++i)
+    CHECK(read().error().detail.find("login failed") != std::string::npos);
+  CHECK(relay.logins == 1);
+  private_file(folder, "secret");
+  CHECK(read().ok());
+}
+
 TEST_CASE("ipmi: unknown user: refused, and said what it needs") {
   const SimBmc bmc;
   Fixture fixture;
@@ -278,7 +379,7 @@ TEST_CASE("ipmi: a way goes in the middle of its call: nobody is told") {
     bool told = false;
     relay.datagrams = 0;
     {
-      IpmiDriver driver{fixture.running.loop, through(relay, bmc.settings())};
+      BmcDriver driver{fixture.running.loop, through(relay, bmc.settings())};
       driver.read([&](const Result<Power>&) { told = true; });
       fixture.running.until([&] { return relay.datagrams >= messages || told; });
     }
@@ -291,10 +392,10 @@ TEST_CASE("ipmi: a way goes in the middle of its call: nobody is told") {
 TEST_CASE("ipmi: two ways to one BMC at once: both are answered") {
   const SimBmc bmc;
   Fixture fixture;
-  IpmiDriver first{fixture.running.loop, bmc.settings()};
-  IpmiDriver second{fixture.running.loop, bmc.settings()};
+  BmcDriver first{fixture.running.loop, bmc.settings()};
+  BmcDriver second{fixture.running.loop, bmc.settings()};
   int good = 0, answered = 0;
-  for (IpmiDriver* driver : {&first, &second})
+  for (BmcDriver* driver : {&first, &second})
     driver->read([&](const Result<Power>& result) {
       good += result.ok() ? 1 : 0;
       ++answered;
@@ -310,7 +411,7 @@ TEST_CASE("ipmi: thirty BMCs at once, and a dead one: that one holds up nobody")
     bmcs.push_back(std::make_unique<SimBmc>());
   bmcs.front()->stop();
   Fixture fixture;
-  std::vector<std::unique_ptr<IpmiDriver>> ways;
+  std::vector<std::unique_ptr<BmcDriver>> ways;
   int good = 0, dead = 0;
   uv_update_time(fixture.running.loop.uv());
   const auto begin = uv_hrtime();
@@ -319,7 +420,7 @@ TEST_CASE("ipmi: thirty BMCs at once, and a dead one: that one holds up nobody")
     bmc->put("power", "0\n");
     drivers::IpmiSettings settings = bmc->settings();
     settings.limit = bmc == bmcs.front() ? 10s : 60s;
-    ways.push_back(std::make_unique<IpmiDriver>(fixture.running.loop, settings));
+    ways.push_back(std::make_unique<BmcDriver>(fixture.running.loop, settings));
     ways.back()->wake([&](const Result<Unit>& result) {
       good += result.ok() ? 1 : 0;
       dead += result.ok() ? 0 : 1;
@@ -340,7 +441,32 @@ TEST_CASE("ipmi: the BMC lacks the cipher suite: refused, with advice") {
   settings.cipher_suite = 17;
   const auto result = Fixture{}.wake(settings);
   CHECK(result.error().code == Errc::refused);
-  CHECK(result.error().detail.find("try cipher_suite") != std::string::npos);
+  CHECK(result.error().detail.find("try cipher_suite: auto") != std::string::npos);
+}
+
+TEST_CASE("ipmi: the BMC has only cipher suite 17: found without a setting, and remembered") {
+  const SimBmc bmc;
+  bmc.put("power", "0\n");
+  const SwappedSuites suites;
+  Fixture fixture;
+  BmcDriver driver{fixture.running.loop, bmc.settings()};
+  for (int i = 0; i < 2; ++i)
+    CHECK(answer_of<Unit>(fixture.running, [&](auto done) { driver.wake(done); }).ok());
+  CHECK(bmc.power() == "1");
+  CHECK(suites.asked() == "3 17 17 ");
+}
+
+TEST_CASE("ipmi: the BMC has neither cipher suite: no weaker one is tried") {
+  const SimBmc bmc;
+  const SwappedSuites suites;
+  Fixture fixture;
+  Relay relay{fixture.running, bmc.port};
+  relay.refuses_suites = true;
+  const auto result = fixture.wake(through(relay, bmc.settings()));
+  CHECK(result.error().code == Errc::refused);
+  CHECK(result.error().detail.find("neither cipher suite 3 nor 17") != std::string::npos);
+  CHECK(suites.asked() == "3 17 17 3 ");  // for the request, and for the power state
+  CHECK(relay.logins == 0);
 }
 
 TEST_CASE("ipmi: a false BMC that offers a session without authentication is not believed") {

@@ -37,11 +37,12 @@ class Relay {
   Relay& operator=(const Relay&) = delete;
 
   std::int64_t port = 0;
-  int logins = 0;           ///< RAKP messages 1, which name the user
-  int proofs = 0;           ///< RAKP messages 3 with a hash of the password
-  int datagrams = 0;        ///< to the BMC
-  bool deaf = false;        ///< nothing gets through
-  bool downgrades = false;  ///< the BMC seems to choose cipher suite 0
+  int logins = 0;               ///< RAKP messages 1, which name the user
+  int proofs = 0;               ///< RAKP messages 3 with a hash of the password
+  int datagrams = 0;            ///< to the BMC
+  bool deaf = false;            ///< nothing gets through
+  bool downgrades = false;      ///< the BMC seems to choose cipher suite 0
+  bool refuses_suites = false;  ///< the BMC seems to have no cipher suite that was asked for
 
  private:
   static sockaddr_in loopback(std::int64_t port) {
@@ -82,6 +83,8 @@ class Relay {
     for (ssize_t n = 0; (n = recv(back_, room.data(), room.size(), 0)) > 0;) {
       if (downgrades && room[4] == kRmcpPlus && room[5] == kOpenSessionResponse)
         room[32] = room[40] = room[48] = 0;  // the three algorithms; IPMI 2.0 table 13-10
+      if (refuses_suites && room[4] == kRmcpPlus && room[5] == kOpenSessionResponse)
+        room[17] = 0x11;  // the status "no cipher suite match"; IPMI 2.0 table 13-15
       if (!deaf) send_to(front_, room.data(), n, from_);
     }
   }

@@ -57,9 +57,8 @@ TEST_CASE("meter: a BMC that fails is asked less and less often, and hardly ever
   RunningLoop running;
   std::vector<reactor::Instant> silent, refusing;
   const auto bmc = [&](Errc code, std::vector<reactor::Instant>& asked) {
-    return bmc_source(running.loop, "a",
-                      std::make_unique<Told>(running.loop, Error{code, "no"}, asked), kEvery,
-                      [](const auto&, const auto& reading) { CHECK_FALSE(reading.ok()); });
+    return bmc_source(running.loop, std::make_unique<Told>(running.loop, Error{code, "no"}, asked),
+                      kEvery, [](const auto&, const auto& reading) { CHECK_FALSE(reading.ok()); });
   };
   const std::array bmcs{bmc(Errc::unreachable, silent), bmc(Errc::refused, refusing)};
   REQUIRE(running.until([&] {
@@ -74,9 +73,9 @@ TEST_CASE("meter: a BMC that fails is asked less and less often, and hardly ever
 TEST_CASE("meter: a BMC that has no watts now is asked again without a pause") {
   RunningLoop running;
   std::vector<reactor::Instant> asked;
-  const auto bmc = bmc_source(running.loop, "a",
-                              std::make_unique<Told>(running.loop, Error{Errc::busy, "no"}, asked),
-                              Duration{600'000}, [](const auto&, const auto&) {});
+  const auto bmc =
+      bmc_source(running.loop, std::make_unique<Told>(running.loop, Error{Errc::busy, "no"}, asked),
+                 Duration{600'000}, [](const auto&, const auto&) {});
   CHECK(running.until([&] {
     bmc->ask();
     return asked.size() >= 3;
@@ -88,8 +87,7 @@ TEST_CASE("meter: a BMC is not asked more often than its driver allows") {
   std::vector<reactor::Instant> asked;
   auto driver = std::make_unique<Told>(running.loop, Error{Errc::busy, "no"}, asked);
   driver->interval = Duration{300};
-  const auto bmc =
-      bmc_source(running.loop, "a", std::move(driver), {}, [](const auto&, const auto&) {});
+  const auto bmc = bmc_source(running.loop, std::move(driver), {}, [](const auto&, const auto&) {});
   REQUIRE(running.until([&] {
     bmc->ask();
     return asked.size() >= 2;

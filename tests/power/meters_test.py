@@ -117,9 +117,10 @@ class Meters(unittest.TestCase):
 
     def test_faults_of_the_settings_are_named(self):
         conf = self.write("conf.yaml", HOSTS + """  - {name: srv4, may_sleep: false, suspend: {verify: watts}}
-meters: [{host: srv9, command: [x]}, {host: srv1}, {host: srv1, command: [x]}, {switch: a, url: "ftp://a/"}]""")
+meters: [{host: srv9, command: [x]}, {host: srv1}, {host: srv1, command: [x]}, {host: srv1, command: [x]},
+         {switch: a, url: "ftp://a/"}]""")
         said = self.nemuri("run", "--check", "--config", conf).stderr
-        for fault in "'watts' needs", "'srv9' is no host", "either `url` or", "has a meter already", "expected http":
+        for fault in "'watts' needs", "'srv9' is no host", "either `url` or", "would count twice", "expected http":
             self.assertIn(fault, said)
 
 

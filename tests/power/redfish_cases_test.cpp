@@ -56,7 +56,8 @@ TEST_CASE("redfish cases: a login that is redirected to a slash gets its session
   Case it{"session-redirect"};
   CHECK(it.driver.wake().ok());
   CHECK(it.bmc.log("reset").at(0)["token"] == true);
-  CHECK(it.bmc.log("logout").size() == 1);
+  it.driver.way_.reset();
+  CHECK(it.driver.running.until([&] { return it.bmc.log("logout").size() == 1; }));
 }
 
 TEST_CASE("redfish cases: a login that fails without refusing the password is followed by Basic") {
@@ -68,12 +69,12 @@ TEST_CASE("redfish cases: a login that fails without refusing the password is fo
   }
 }
 
-TEST_CASE("redfish cases: after 400, a wrong password is tried once for each wake on average") {
+TEST_CASE("redfish cases: after 400, a wrong password is tried once by each kind of login") {
   Case it{"session-400"};
   it.driver.secret.write("not-the-one");
   for (int i = 0; i < 4; ++i)
     CHECK(has(it.driver.wake().error().detail, "login refused"));
-  CHECK(it.asked("POST " + kSessions) + std::ssize(it.bmc.log("basic")) == 4);
+  CHECK(it.asked("POST " + kSessions) + std::ssize(it.bmc.log("basic")) == 2);
   it.driver.secret.write("secret");
   CHECK(it.driver.wake().ok());
 }
@@ -149,9 +150,11 @@ TEST_CASE("redfish cases: a password that becomes wrong is tried once by the met
   Case it{"no-watts-while-off"};
   CHECK(it.driver.measure().error().code == Errc::busy);
   it.driver.secret.write("not-the-one");
-  const std::size_t requests = it.bmc.log("asked").size();
-  CHECK(it.driver.measure().error().code == Errc::refused);
-  CHECK(it.bmc.log("asked").size() == requests + 1);
+  for (int i = 0; i < 2; ++i)
+    CHECK(it.driver.measure().error().code == Errc::refused);
+  CHECK(it.bmc.log("login").size() == 2);
+  CHECK(it.bmc.log("logout").size() == 1);
+  CHECK(it.bmc.log("basic").empty());
 }
 
 TEST_CASE("redfish cases: watts in another chassis are not guessed, but `meters` reads them") {

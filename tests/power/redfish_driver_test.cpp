@@ -10,7 +10,7 @@ namespace {
 using Options = std::vector<std::string>;
 using Fixture = RedfishFixture;
 
-/// Each request may take a third of it; On is sent again after a third.
+/// A request is tried again after a sixth of it.
 constexpr auto kLimit = 9s;
 
 /// Which ResetTypes came to it, one after the other.
@@ -33,18 +33,40 @@ bool left_no_session(const Double& bmc) {
 
 }  // namespace
 
-TEST_CASE("redfish: wake: On, read back, in a session that it ends") {
-  for (const char* sessions : {"201", "204"}) {
-    const Double bmc{"redfish_double.py", {"--sessions", sessions}};
-    Fixture fixture{bmc, kLimit};
-    CHECK(fixture.wake().ok());
+TEST_CASE("redfish: wake, read and measure share one session, which ends with the driver") {
+  for (const Options& options :
+       {Options{"--sessions", "201"}, Options{"--sessions", "204"}, Options{"--no-location"}}) {
+    const Double bmc{"redfish_double.py", options};
+    {
+      Fixture fixture{bmc, kLimit};
+      CHECK(fixture.wake().ok());
+      CHECK(fixture.read().value() == Power::on);
+      CHECK(fixture.measure().ok());
+      CHECK(fixture.measure().ok());
+    }
     CHECK(resets(bmc) == Options{"On"});
     CHECK(bmc.log("reset").front()["token"] == true);
     CHECK(bmc.log("basic").empty());
     CHECK(left_no_session(bmc));
-    CHECK(fixture.read().value() == Power::on);
-    CHECK(bmc.log("connection").size() == 2);  // one each, closed by us
+    CHECK(bmc.log("login").size() == 1);
+    CHECK(bmc.log("connection").size() == 1);
   }
+}
+
+TEST_CASE("redfish: a session that has expired is renewed within the call") {
+  const Double bmc{"redfish_double.py", {"--session-uses", "3"}};
+  Fixture fixture{bmc, kLimit};
+  CHECK(fixture.read().ok());
+  CHECK(fixture.read().ok());
+  CHECK(fixture.wake().ok());  // its request is the first that gets 401
+  CHECK(resets(bmc) == Options{"On"});
+  CHECK(bmc.log("login").size() == 2);
+}
+
+TEST_CASE("redfish: one request may take most of the timeout") {
+  const Double bmc{"redfish_double.py", {"--slow", "4"}};
+  CHECK(Fixture{bmc, 8s}.wake().ok());
+  CHECK(resets(bmc) == Options{"On"});
 }
 
 TEST_CASE("redfish: power off") {
@@ -54,7 +76,8 @@ TEST_CASE("redfish: power off") {
           fixture.driver().power_off(done);
         }).ok());
   CHECK(resets(bmc) == Options{"ForceOff"});
-  CHECK(left_no_session(bmc));
+  fixture.way_.reset();
+  CHECK(fixture.running.until([&] { return left_no_session(bmc); }));
 }
 
 TEST_CASE("redfish: the system's UUID") {
@@ -63,7 +86,8 @@ TEST_CASE("redfish: the system's UUID") {
   const auto uuid =
       answer_of<std::string>(fixture.running, [&](auto done) { fixture.driver().read_uuid(done); });
   CHECK(uuid.value() == "7d3a9c50-11e2-4b8f-9a06-5c1f2e8d4b77");
-  CHECK(left_no_session(bmc));
+  fixture.way_.reset();
+  CHECK(fixture.running.until([&] { return left_no_session(bmc); }));
 }
 
 TEST_CASE("redfish: read: on, off, asleep; none that we know") {
@@ -82,15 +106,15 @@ TEST_CASE("redfish: read: on, off, asleep; none that we know") {
   }
 }
 
-TEST_CASE("redfish: power reading: from the new resource or the old one, without a session") {
+TEST_CASE("redfish: power reading: from the new resource or the old one") {
   for (const char* resource : {"EnvironmentMetrics", "Power"}) {
     const Double bmc{"redfish_double.py", {"--watts-in", resource}};
     CHECK(Fixture{bmc}.measure().value().count == 142'500);
-    CHECK(bmc.log("login").empty());
+    CHECK(bmc.log("basic").empty());
   }
   const Double bmc{"redfish_double.py"};
   CHECK(Fixture{bmc, 30s, "not-the-one"}.measure().error().code == Errc::refused);
-  CHECK(bmc.log("basic").size() == 1);
+  CHECK(bmc.log("login").size() + bmc.log("basic").size() == 1);
 }
 
 TEST_CASE("redfish: no sessions, or none left: basic authentication") {
@@ -101,6 +125,9 @@ TEST_CASE("redfish: no sessions, or none left: basic authentication") {
     CHECK(resets(bmc) == Options{"On"});
     CHECK_FALSE(bmc.log("basic").empty());
     CHECK(bmc.log("logout").empty());
+    const std::size_t requests = bmc.log("asked").size();
+    CHECK(fixture.read().ok());
+    CHECK(bmc.log("asked").size() == requests + 1);  // it does not ask for a session again
   }
 }
 
@@ -122,34 +149,28 @@ TEST_CASE("redfish: a wrong password: tried once, not by basic either, and nothi
   }
 }
 
-TEST_CASE("redfish: a state that shows late: waited for, and On is not sent again for it") {
-  const Double bmc{"redfish_double.py", {"--late", "1.2"}};
-  Fixture fixture{bmc, kLimit};
-  CHECK(fixture.wake().ok());
-  CHECK(resets(bmc) == Options{"On"});
+// wake_command_test.py shows that the caller then reads the state, and repeats the request.
+TEST_CASE("redfish: an accepted On is a success, also if the state shows it late or never") {
+  for (const Options& options : {Options{"--late", "70"}, Options{"--drops", "99"}}) {
+    const Double bmc{"redfish_double.py", options};
+    Fixture fixture{bmc, kLimit};
+    CHECK(fixture.wake().ok());
+    CHECK(fixture.read().value() == Power::off);
+    CHECK(resets(bmc) == Options{"On"});
+  }
 }
 
-TEST_CASE("redfish: 204, and nothing happens: On again until the state reads On") {
-  const Double bmc{"redfish_double.py", {"--drops", "1"}};
-  Fixture fixture{bmc, kLimit};
-  CHECK(fixture.wake().ok());
-  CHECK(resets(bmc) == Options{"On", "On"});
-  CHECK(left_no_session(bmc));
-}
-
-TEST_CASE(
-    "redfish: 204, and nothing ever happens: the outcome is unknown, and it says what it reads") {
-  const Double bmc{"redfish_double.py", {"--drops", "99"}};
-  Fixture fixture{bmc, 3s};
-  const Stopwatch watch;
-  const auto result = fixture.wake();
-  REQUIRE_FALSE(result.ok());
-  CHECK(result.error().code == Errc::outcome_unknown);
-  INFO(result.error().detail);
-  CHECK(has(result.error().detail, "On was taken " + std::to_string(resets(bmc).size()) +
-                                       " times, but PowerState still reads 'Off'"));
-  CHECK(watch.had() <= 3s + 300ms);
-  CHECK(left_no_session(bmc));
+TEST_CASE("redfish: a host that is going down: On is repeated, whether ignored or refused") {
+  for (const char* fault : {"--drops", "--busy"}) {
+    const Double bmc{"redfish_double.py",
+                     {"--state", "PoweringOff", fault, "1", "--busy-status", "400"}};
+    CHECK(Fixture{bmc, kLimit}.wake().ok());
+    CHECK(resets(bmc).size() >= 2);
+  }
+  const Double deaf{"redfish_double.py", {"--state", "PoweringOff", "--drops", "99"}};
+  const reactor::Error error = Fixture{deaf, 4s}.wake().error();
+  CHECK(error.code == Errc::outcome_unknown);
+  CHECK(has(error.detail, "still reads 'PoweringOff'"));
 }
 
 TEST_CASE("redfish: it tells no state: that it took the request is all there is to know") {
@@ -179,14 +200,18 @@ TEST_CASE("redfish: the state decides: a wake has worked, although On was answer
 
 TEST_CASE("redfish: a refused repeat of On does not hide that the first one works") {
   const Double bmc{"redfish_double.py", {"--refuses-repeats"}};
-  CHECK(Fixture{bmc, 4s}.wake().ok());
+  Fixture fixture{bmc, kLimit};
+  CHECK(fixture.wake().ok());
+  CHECK(fixture.wake().ok());
   CHECK(resets(bmc) == Options{"On", "On"});
 }
 
 TEST_CASE("redfish: busy: asked again; refused: not") {
-  const Double busy{"redfish_double.py", {"--busy", "1"}};
-  CHECK(Fixture{busy, kLimit}.wake().ok());
-  CHECK(resets(busy) == Options{"On", "On"});
+  for (const char* status : {"400", "409", "429", "503"}) {
+    const Double busy{"redfish_double.py", {"--busy", "1", "--busy-status", status}};
+    CHECK(Fixture{busy, kLimit}.wake().ok());
+    CHECK(resets(busy) == Options{"On", "On"});
+  }
   const Double always{"redfish_double.py", {"--busy", "99"}};
   const auto still = Fixture{always, 4s}.wake();
   REQUIRE_FALSE(still.ok());
@@ -202,18 +227,26 @@ TEST_CASE("redfish: busy: asked again; refused: not") {
 }
 
 TEST_CASE("redfish: no On: the button, on a host that reads Off, once") {
-  const Options button = {"--allowed", "ForceOff,PushPowerButton", "--late", "1.5"};
-  const Double bmc{"redfish_double.py", button};
-  Fixture fixture{bmc, 4s};  // On would be sent again after 1.3 s
-  CHECK(fixture.wake().ok());
+  const Double bmc{"redfish_double.py", {"--allowed", "ForceOff,PushPowerButton", "--late", "70"}};
+  Fixture fixture{bmc, kLimit};
+  for (int i = 0; i < 3; ++i)
+    CHECK(fixture.wake().ok());
   CHECK(resets(bmc) == Options{"PushPowerButton"});
-  const Double dropping{"redfish_double.py", {"--allowed", "PushPowerButton", "--drops", "99"}};
-  CHECK(Fixture{dropping, 4s}.wake().error().code == Errc::outcome_unknown);
-  CHECK(resets(dropping) == Options{"PushPowerButton"});
   const Double erring{"redfish_double.py",
                       {"--allowed", "PushPowerButton", "--false-errors", "503", "--late", "1.5"}};
   CHECK(Fixture{erring, 4s}.wake().ok());
   CHECK(resets(erring) == Options{"PushPowerButton"});
+}
+
+TEST_CASE("redfish: no On: the button is pushed again after the host has been on") {
+  const Double bmc{"redfish_double.py", {"--allowed", "ForceOff,PushPowerButton"}};
+  Fixture fixture{bmc, kLimit};
+  CHECK(fixture.wake().ok());
+  CHECK(answer_of<reactor::Unit>(fixture.running, [&](auto done) {
+          fixture.driver().power_off(done);
+        }).ok());
+  CHECK(fixture.wake().ok());
+  CHECK(resets(bmc) == Options{"PushPowerButton", "ForceOff", "PushPowerButton"});
 }
 
 TEST_CASE("redfish: no On: the button is not touched unless the host reads Off") {
@@ -247,7 +280,10 @@ TEST_CASE("redfish: without `system`, the host is the only system of the BMC") {
   CHECK(fixture.wake().ok());
   CHECK(fixture.read().value() == Power::on);
   CHECK(fixture.measure().value().count == 142'500);
-  CHECK(left_no_session(bmc));
+  const auto lists = [](const auto& entry) {
+    return entry["request"] == "GET /redfish/v1/Systems";
+  };
+  CHECK(std::ranges::count_if(bmc.log("asked"), lists) == 1);
 }
 
 TEST_CASE("redfish: no such system: said with its path") {
@@ -263,7 +299,7 @@ TEST_CASE("redfish: no such system: said with its path") {
 }
 
 TEST_CASE("redfish: nobody there, silent, stalled, sent elsewhere") {
-  CHECK(Fixture{"http://127.0.0.1:1"}.wake().error().code == Errc::unreachable);
+  CHECK(Fixture{"http://127.0.0.1:1", 900ms}.wake().error().code == Errc::unreachable);
   for (const Options& options : {Options{"--silent", "60"}, Options{"--fault", "stall"},
                                  Options{"--fault", "hang_after_body"}}) {
     const Double bmc{"redfish_double.py", options};

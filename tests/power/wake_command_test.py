@@ -1,9 +1,11 @@
 #!/usr/bin/python3
 """nemuri wake: straight from conf.yaml to the wake methods, without a controller or Redis."""
+import json
 import os
 import shutil
 import socket
 import subprocess
+import sys
 import tempfile
 import time
 import unittest
@@ -80,6 +82,23 @@ class Wake(unittest.TestCase):
         power = f"if test -e {self.folder}/seen; then echo on; else touch {self.folder}/seen; echo off; fi"
         done = self.run_wake("s1", hosts=self.host("s1", "true", power=power))
         self.assertIn("s1: request sent by exec; its power state reads on", done.stdout)
+
+    def test_a_request_that_the_bmc_drops_is_repeated_and_the_session_is_ended(self):
+        double = os.path.join(os.path.dirname(os.path.abspath(__file__)), "doubles", "redfish_double.py")
+        secret = f"{self.folder}/secret"
+        with open(os.open(secret, os.O_CREAT | os.O_WRONLY, 0o600), "w") as file:
+            file.write("secret\n")
+        with subprocess.Popen([sys.executable, "-B", double, "--drops", "1", "--late", "1.5", "--log", f"{self.folder}/bmc"],
+                              stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as bmc:
+            url = "http://127.0.0.1:" + bmc.stdout.readline().split()[1]
+            done = self.run_wake("s1", hosts=f"- {{name: s1, wake: [{{redfish: {{url: '{url}', user: admin, "
+                                             f"password_file: {secret}}}}}]}}\n")
+        self.assertEqual(done.returncode, 0, done)
+        self.assertIn("s1: request sent by redfish; its power state reads on", done.stdout)
+        with open(f"{self.folder}/bmc") as log:
+            events = [json.loads(line)["event"] for line in log]
+        self.assertEqual([event for event in events if event in ("login", "reset", "logout")],
+                         ["login", "reset", "reset", "logout"])
 
     def test_a_host_that_stays_off_is_said_to_be_so(self):
         done = self.run_wake("s1", "--watch", "0s", hosts=self.host("s1", "true", power="echo off"))

@@ -6,6 +6,7 @@
 
 #include "drivers/power/power_driver_factory.h"
 #include "tests/power/answers.h"
+#include "tests/power/http_fixture.h"
 
 using namespace drivers::power;
 using namespace std::chrono_literals;
@@ -153,15 +154,28 @@ TEST_CASE("waker: one call at a time on a way: the next one when that has ended"
   Fixture fixture;
   fixture.waker.configure(fixture.pool("Ab"), 16);
   fixture.wake(0);
-  fixture.wake(0);
+  fixture.waker.read(kHost, [](const Result<Power>&) {});
   fixture.wake(1);
   REQUIRE(fixture.called(2));
   fixture.settle();
   CHECK(fixture.seen.calls == Calls{"wake A", "wake b"});
   finish(fixture.seen);
   REQUIRE(fixture.called(3));
-  CHECK(fixture.seen.calls.back() == "wake A");
+  CHECK(fixture.seen.calls.back() == "read A");
   CHECK(fixture.answers == Calls{"ok"});
+}
+
+TEST_CASE("waker: wakes that are repeated while a slow one runs get its result") {
+  Fixture fixture;
+  fixture.waker.configure(fixture.pool("a"), 16);
+  fixture.wake();
+  REQUIRE(fixture.called(1));
+  fixture.wake();
+  fixture.wake();
+  finish(fixture.seen, Error{Errc::unreachable, "silent"});
+  fixture.settle();
+  CHECK(fixture.answers == Calls{"silent", "silent", "silent"});
+  CHECK(fixture.seen.calls == Calls{"wake a"});
 }
 
 TEST_CASE("waker: more than may be in flight: they wait, wakes before reads") {
@@ -210,22 +224,22 @@ TEST_CASE("waker: more than may wait: unreachable at once") {
 
 TEST_CASE("waker: new ways while one is asked: that one ends its call, then it goes") {
   Fixture fixture;
-  fixture.waker.configure(fixture.pool("ax"), 16);
+  fixture.waker.configure(fixture.pool("Ax"), 16);
   fixture.wake(0);
-  fixture.wake(0);  // waits for the first
+  fixture.waker.read(kHost, [](const Result<Power>&) {});  // waits for the wake
   REQUIRE(fixture.called(1));
   fixture.waker.configure(fixture.pool("b"), 16);
   fixture.wake(0);
   REQUIRE(fixture.called(2));
-  CHECK(fixture.seen.calls == Calls{"wake a", "wake b"});
+  CHECK(fixture.seen.calls == Calls{"wake A", "wake b"});
   CHECK(fixture.seen.alive == 2);  // x went at once
   finish(fixture.seen);
   REQUIRE(fixture.called(3));
-  CHECK(fixture.seen.calls.back() == "wake a");
+  CHECK(fixture.seen.calls.back() == "read A");
   finish(fixture.seen);  // of b
-  finish(fixture.seen);
+  fixture.seen.reads.front().second(Power::on);
   fixture.settle();
-  CHECK(fixture.answers == Calls{"ok", "ok", "ok"});
+  CHECK(fixture.answers == Calls{"ok", "ok"});
   CHECK(fixture.seen.alive == 1);
 }
 
@@ -263,4 +277,24 @@ TEST_CASE("waker: if a command reads the power state, no BMC gets a request to c
   CHECK_FALSE(one.cuts_power);
   CHECK(one.address != other.address);
   CHECK(one.address.find("hunter2") == std::string::npos);
+}
+
+TEST_CASE("waker: a reload keeps the session of an unchanged BMC, and ends that of a changed one") {
+  const Double bmc{"redfish_double.py"};
+  RedfishFixture redfish{bmc};
+  RunningLoop& running = redfish.running;
+  Waker waker{running.loop, {}, 1};
+  const auto reload_and_read = [&] {
+    drivers::WakeSettings settings;
+    settings.hosts[kHost].wake = {redfish.settings};
+    waker.configure(make_drivers(running.loop, settings), 1);
+    CHECK(answer_of<Power>(running, [&](auto done) { waker.read(kHost, done); }).ok());
+  };
+  reload_and_read();
+  reload_and_read();
+  CHECK(bmc.log("login").size() == 1);
+  redfish.settings.limit += 1s;
+  reload_and_read();
+  CHECK(bmc.log("login").size() == 2);
+  CHECK(running.until([&] { return bmc.log("logout").size() == 1; }));
 }

@@ -51,7 +51,8 @@ TEST_CASE("wsman: ReturnValue: done, job started, refused in words") {
         std::pair{"4097", "invalid state transition"}, std::pair{"77", "not in DSP1027"}}) {
     const auto result = read_power_state_change(changed(value));
     REQUIRE_FALSE(result.ok());
-    CHECK(result.error().code == Errc::refused);
+    const bool may_pass = std::string{value} == "6" || std::string{value} == "4097";
+    CHECK(result.error().code == (may_pass ? Errc::busy : Errc::refused));
     CHECK(result.error().detail.find(std::string{"ReturnValue "} + value + ", " + word) == 0);
   }
 }

@@ -55,7 +55,7 @@ struct WakeOptions {
   std::string config = kConfigFile;
   std::vector<std::string> hosts;
   bool all = false;
-  std::int64_t watch_ms = 10'000;
+  std::int64_t watch_ms = 60'000;
 };
 int wake_them(const WakeOptions& options);
 

@@ -24,6 +24,8 @@ using reactor::Unit;
 namespace {
 
 constexpr reactor::Duration kBetweenReads{1'000};
+constexpr reactor::Duration kBetweenRequests{10'000};  // as the controller does
+constexpr reactor::Duration kMaxUnreadable{10'000};    // then it is useless to watch the state
 
 /// Wakes one host: tries its methods in order, then reads its power state. Prints one line at the
 /// end.
@@ -46,6 +48,7 @@ class Waking {
   bool readable() const;
   void read();
   void state(const Result<Power>& result);
+  void repeat();
   void end();
   void say(const std::string& text) { said_ += (said_.empty() ? "" : "; ") + text; }
 
@@ -56,7 +59,8 @@ class Waking {
   reactor::Duration watch_{};
   Ended ended_;
   std::size_t place_ = 0;
-  std::optional<reactor::Instant> sent_at_;
+  std::optional<reactor::Instant> sent_at_;  ///< of the first request by the present method
+  reactor::Instant repeat_at_, readable_at_;
   std::string said_;
 };
 
@@ -74,7 +78,8 @@ void Waking::answered(const Result<Unit>& result) {
     return next();
   }
   say("request sent by " + kind);
-  sent_at_ = loop_.now();
+  sent_at_ = readable_at_ = loop_.now();
+  repeat_at_ = loop_.now() + kBetweenRequests;
   if (!readable()) return end();
   read();
 }
@@ -87,18 +92,29 @@ void Waking::read() {
   waker_.read(host_, [this](const Result<Power>& result) { state(result); });
 }
 
-// BMCs report a new state late. So we read again until the state is on, or `watch_` is over.
+// Reads again until the state is on, or `watch_` is over, because a BMC may show the new state a
+// minute late. Repeats the request meanwhile, because a host that is still going down misses it.
 void Waking::state(const Result<Power>& result) {
   const bool is_on = result.ok() && result.value() == Power::on;
-  if (!is_on && loop_.now() - *sent_at_ < watch_)
+  const bool still_off = result.ok() && !is_on;
+  if (result.ok()) readable_at_ = loop_.now();
+  const bool is_unreadable = loop_.now() - readable_at_ >= kMaxUnreadable;
+  if (!is_on && !is_unreadable && loop_.now() - *sent_at_ < watch_) {
+    if (still_off && loop_.now() >= repeat_at_) return repeat();
     return loop_.after(kBetweenReads, [this] { read(); });
+  }
   if (result.ok())
     say("its power state reads " + std::string{actors::name_of(result.value())});
   else
     say("its power state could not be read: " + actors::clean(result.error().detail));
-  const bool still_off = result.ok() && !is_on;
   if (still_off && place_ < power_.wake.size()) return next();
   end();
+}
+
+// The answer does not matter, because the first request was sent, and the power state decides.
+void Waking::repeat() {
+  repeat_at_ = loop_.now() + kBetweenRequests;
+  waker_.wake(host_, static_cast<int>(place_ - 1), [this](const Result<Unit>&) { read(); });
 }
 
 void Waking::end() {

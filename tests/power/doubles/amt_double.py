@@ -42,14 +42,15 @@ def text(node, path):
 class Firmware:
     """The power of one host."""
 
-    def __init__(self, state, always_return):
-        self.state, self.always_return = state, always_return
+    def __init__(self, state, always_return, refusals):
+        self.state, self.always_return, self.refusals = state, always_return, refusals
         self.enumerations = set()
 
     def change(self, wanted):
         if self.always_return is not None:
             return self.always_return
-        if wanted not in (FROM_ON if self.state == 2 else (2,)):
+        self.refusals -= 1
+        if self.refusals >= 0 or wanted not in (FROM_ON if self.state == 2 else (2,)):
             return 4097
         self.state = STATES_AFTER[wanted]
         return 0
@@ -201,10 +202,11 @@ def main():
     parser = double.arguments(__doc__)
     parser.add_argument("--state", type=int, default=8, help="PowerState at first: 2 on, 4 S3, 8 off")
     parser.add_argument("--always-return", type=int, help="this ReturnValue, and nothing changes")
+    parser.add_argument("--refusals", type=int, default=0, help="so many changes get 4097 at first")
     parser.add_argument("--keep-open", dest="close", action="store_false")
     options = parser.parse_args()
     server = double.Server(Endpoint, options)
-    server.firmware = Firmware(options.state, options.always_return)
+    server.firmware = Firmware(options.state, options.always_return, options.refusals)
     server.serve_until_input_ends()
 
 

@@ -14,6 +14,7 @@ With --case, it gives the answers of one kind of real BMC (tests/power/redfish_c
   already_on  [status, body]: the answer to a reset while the host is on
 """
 import base64
+import collections
 import json
 import secrets
 import time
@@ -33,6 +34,7 @@ class Bmc:
         self.options = options
         self.state, self.later = options.case.get("starts", options.state), None  # later: (when, state)
         self.drops, self.busy, self.sessions = options.drops, options.busy, {}
+        self.uses_left = collections.Counter()  # of each token
         self.was_reset = False
 
     def power_state(self):
@@ -57,7 +59,7 @@ class Bmc:
             return 400
         if self.busy > 0:
             self.busy -= 1
-            return 503
+            return self.options.busy_status
         if kind == "Suspend":
             return self.options.suspend_status
         if self.drops > 0:
@@ -106,6 +108,8 @@ class Service(double.Handler):
             return self.say(200, self.root())
         if not self.knows():
             return self.fail(401, "Base.1.0.NoValidSession", "There is no valid session.")
+        if self.path == SYSTEM:
+            time.sleep(self.server.options.slow)
         resource = self.resource()
         if resource in (None, False):
             return self.fail(404, "Base.1.0.ResourceMissingAtURI", "No such resource.")
@@ -156,14 +160,17 @@ class Service(double.Handler):
         session, token = secrets.token_hex(4), secrets.token_hex(16)
         self.server.bmc.sessions[session] = token
         prefix = f"http://bmc.example:{self.server.server_address[1]}" if options.absolute_links else ""
+        location = [] if options.no_location else [("Location", f"{prefix}{SESSIONS}/{session}")]
+        self.server.bmc.uses_left[token] = options.session_uses
         return self.say(int(options.sessions), {"Id": session, "@odata.id": f"{SESSIONS}/{session}"},
-                        [("X-Auth-Token", token), ("Location", f"{prefix}{SESSIONS}/{session}")])
+                        [("X-Auth-Token", token), *location])
 
     def knows(self):
         options = self.server.options
         token = self.headers.get("X-Auth-Token")
         if token is not None:
-            return token in self.server.bmc.sessions.values()
+            self.server.bmc.uses_left[token] -= 1
+            return token in self.server.bmc.sessions.values() and self.server.bmc.uses_left[token] >= 0
         basic = base64.b64encode(f"{options.user}:{options.password}".encode()).decode()
         good = self.headers.get("Authorization") == "Basic " + basic
         self.server.note(event="basic", good=good)
@@ -227,7 +234,11 @@ def main():
     parser.add_argument("--absolute-links", action="store_true")
     parser.add_argument("--late", type=float, default=0.0, help="seconds until a new state shows")
     parser.add_argument("--drops", type=int, default=0, help="resets answered with 204, and forgotten")
-    parser.add_argument("--busy", type=int, default=0, help="resets answered with 503")
+    parser.add_argument("--busy", type=int, default=0, help="resets answered with --busy-status")
+    parser.add_argument("--busy-status", type=int, default=503)
+    parser.add_argument("--slow", type=float, default=0.0, help="seconds for each GET of the system")
+    parser.add_argument("--no-location", action="store_true", help="a new session is named only in the body")
+    parser.add_argument("--session-uses", type=int, default=10**9, help="requests until a session expires")
     parser.add_argument("--false-errors", type=int, help="resets work, but are answered with this status")
     parser.add_argument("--refuses-repeats", action="store_true",
                         help="the first reset works, but shows only when the second one got 400")

@@ -1,7 +1,8 @@
 // A module of ipmi_sim, for two commands that it does not know. They are answered from files in the
 // folder that its option names: Get ACPI Power State (IPMI 2.0 §20.7) from `power` (1 S0, 3 S3,
 // else S5), and Get Power Reading (DCMI 1.5 §6.6.1) from `watts`. A negative number there is a
-// completion code.
+// completion code. The file `acpi` replaces `power` for the first command, and a 1 in `inactive`
+// clears the flag "is measuring".
 #include <cstdio>
 #include <cstring>
 #include <string>
@@ -31,7 +32,7 @@ int number_in(const char* name) {
 // register a handler for one command.
 int power_state(channel_t*, msg_t* message, unsigned char* reply, unsigned int* size) {
   if (message->netfn != IPMI_APP_NETFN || message->cmd != IPMI_GET_ACPI_POWER_STATE_CMD) return 0;
-  const int value = number_in("power");
+  const int value = number_in("acpi") != 0 ? number_in("acpi") : number_in("power");
   reply[0] = 0;
   reply[1] = value == 1 ? 0 : value == 3 ? 3 : 5;
   reply[2] = value == 1 ? 0 : 3;
@@ -59,7 +60,7 @@ void power_reading(lmc_data_t*, msg_t* message, unsigned char* reply, unsigned i
     reply[at] = static_cast<unsigned char>(watts % 256);
     reply[at + 1] = static_cast<unsigned char>(watts / 256);
   }
-  reply[kSize - 1] = kMeasures;
+  reply[kSize - 1] = number_in("inactive") != 0 ? 0 : kMeasures;
 }
 
 }  // namespace

@@ -209,14 +209,14 @@ void add_wake(CLI::App& app, int& exit_code) {
       "Examples: nemuri wake server1 server2\n"
       "          nemuri wake --all\n"
       "Tries the `wake` entries of a host in order. It tries the next one if a request fails, or\n"
-      "if the power state is not on after --watch. If the controller runs, the host then stays\n"
-      "awake for power.manual_grace.\n"
+      "if the power state is not on after --watch. Until then, it repeats the request every 10 s.\n"
+      "If the controller runs, the host stays awake for power.manual_grace.\n"
       "Exit codes: 0 all requests were sent, 1 not all, 2 wrong usage or configuration.");
   command.add_option("HOST", options->hosts, "Names of hosts in conf.yaml");
   command.add_flag("--all", options->all, "Wake all hosts that have `wake` in conf.yaml");
   as_time(
       command.add_option("--watch", options->watch_ms,
-                         "How long to wait until the power state is on, 0s to 10m; default: 10s"))
+                         "How long to wait until the power state is on, 0s to 10m; default: 1m"))
       ->check(CLI::Range(0, 600'000));
   on_pool(command, exit_code, Needs::hosts, options, cli::wake_them);
 }
