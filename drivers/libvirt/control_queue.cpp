@@ -23,7 +23,7 @@ std::uint64_t ControlQueue::admit(Call call) {
 
 // If too many calls wait, the time limit is 0. So `done` gets its error at once, but not from
 // inside this call.
-void ControlQueue::enqueue(std::uint64_t id, std::function<bool()> start) {
+void ControlQueue::enqueue(std::uint64_t id, Start start) {
   calls_.at(id).start = std::move(start);
   std::deque<std::uint64_t>& calls = waiting_[calls_.at(id).line.host];
   const bool room = calls.size() < kMaxWaiting;
@@ -38,9 +38,10 @@ bool ControlQueue::end(std::uint64_t id) {
   const Call call = std::move(found->second);
   calls_.erase(found);
   --(call.overdue ? hung_ : fresh_);
-  std::set<Owner>& busy = busy_[call.line.host];
-  busy.erase(call.line.owner);
-  if (busy.empty()) busy_.erase(call.line.host);
+  if (call.connection != call.line.owner) --spares_;
+  std::set<std::uint64_t>& running = running_[call.line.host];
+  running.erase(id);
+  if (running.empty()) running_.erase(call.line.host);
   const bool answered = call.overdue && call.late;
   if (answered) log::warn("libvirt: {} has come back late", call.what);
   start_waiting();
@@ -53,34 +54,72 @@ void ControlQueue::start_waiting() {
   auto host = waiting_.upper_bound(served_);
   for (std::size_t left = waiting_.size(); left > 0; --left, ++host) {
     if (host == waiting_.end()) host = waiting_.begin();
-    std::deque<std::uint64_t>& calls = host->second;
-    while (!calls.empty() && start(calls.front())) {
-      calls.pop_front();
-      served_ = host->first;
-    }
+    start_waiting(host->second);
   }
   std::erase_if(waiting_, [](const auto& none) { return none.second.empty(); });
 }
 
-bool ControlQueue::start(std::uint64_t id) {
+void ControlQueue::start_waiting(std::deque<std::uint64_t>& calls) {
+  for (auto next = calls.begin(); next != calls.end();) {
+    const Call& call = calls_.at(*next);
+    const Way way = way_of(call);
+    if (way == Way::waits) return;
+    if (way == Way::waits_for_its_vm) {
+      ++next;
+      continue;
+    }
+    start(*next, way == Way::spare_connection ? call.line.spare : call.line.owner);
+    served_ = call.line.host;
+    next = calls.erase(next);
+  }
+}
+
+// The spare connections of all hosts together get only one host's share of the threads. A host that
+// has died also has a slow call, and connecting to it blocks a thread in vain.
+ControlQueue::Way ControlQueue::way_of(const Call& call) const {
   const auto lane = static_cast<std::size_t>(settings_.control_calls);
-  if (fresh_ >= lane || fresh_ + hung_ >= 2 * lane) return false;
+  const std::size_t share = std::max<std::size_t>(lane / 2, 1);
+  if (fresh_ >= lane || fresh_ + hung_ >= 2 * lane) return Way::waits;
+  const auto running = running_.find(call.line.host);
+  if (running == running_.end()) return Way::host_connection;
+  if (running->second.size() >= share) return Way::waits;
+  const Call* on_host_connection = nullptr;
+  bool vm_has_call = false;
+  for (const std::uint64_t id : running->second) {
+    const Call& other = calls_.at(id);
+    if (other.line.owner != call.line.owner) continue;  // from before a reconnect
+    if (other.connection == call.line.owner) on_host_connection = &other;
+    if (other.line.vm == call.line.vm) vm_has_call = true;
+  }
+  if (on_host_connection == nullptr)
+    return vm_has_call ? Way::waits_for_its_vm : Way::host_connection;
+  const bool may_overtake = on_host_connection->slow && call.line.spare != 0 && spares_ < share;
+  if (!may_overtake) return Way::waits;
+  return vm_has_call ? Way::waits_for_its_vm : Way::spare_connection;
+}
+
+void ControlQueue::start(std::uint64_t id, Owner connection) {
+  constexpr int kSlowAfterShare = 10;  // of the time limit, so 1 s by default
   Call& call = calls_.at(id);
-  const auto busy = busy_.find(call.line.host);
-  if (busy != busy_.end() && (busy->second.contains(call.line.owner) ||
-                              busy->second.size() >= std::max<std::size_t>(lane / 2, 1)))
-    return false;
-  call.begun = call.start();
-  if (!call.begun) return true;  // deadline() reports the error
+  if (!call.start(connection)) return;  // deadline() reports the error
+  call.connection = connection;
   ++fresh_;
-  busy_[call.line.host].insert(call.line.owner);
-  return true;
+  running_[call.line.host].insert(id);
+  if (connection != call.line.owner) ++spares_;
+  scope_.after(settings_.call_timeout / kSlowAfterShare, [this, id] { became_slow(id); });
+}
+
+void ControlQueue::became_slow(std::uint64_t id) {
+  const auto found = calls_.find(id);
+  if (found == calls_.end()) return;
+  found->second.slow = true;
+  start_waiting();
 }
 
 void ControlQueue::deadline(std::uint64_t id) {
   const auto found = calls_.find(id);
   if (found == calls_.end()) return;
-  if (!found->second.begun) {
+  if (found->second.connection == 0) {
     Call call = std::move(found->second);
     std::erase(waiting_[call.line.host], id);
     calls_.erase(found);
@@ -97,7 +136,7 @@ void ControlQueue::deadline(std::uint64_t id) {
   start_waiting();
 }
 
-void ControlQueue::let_go(std::function<bool()> start) {
+void ControlQueue::let_go(Start start) {
   const bool taken = pool_.submit(
       [held = std::move(start)]() mutable {
         held = nullptr;
@@ -111,7 +150,7 @@ void ControlQueue::still_hung(std::uint64_t id) {
   const auto found = calls_.find(id);
   if (found == calls_.end()) return;
   log::error("libvirt: {} hangs: its connection is cut", found->second.what);
-  on_hung_(found->second.line.owner);
+  on_hung_(found->second.connection);
 }
 
 void ControlQueue::answer(Call& call, Errc code, const std::string& detail) {

@@ -4,6 +4,11 @@
 // A connection never has two calls at the same time. Otherwise libvirt before 10.4 can crash its
 // client (CVE-2024-4418), and Debian 12 has 9.0.
 //
+// The calls to a host run in order, on the host's connection. But a call for a stuck VM can hang
+// (drivers/job_lock.h), and must not delay the abort or the switch of another VM. So if a call has
+// taken a tenth of its time limit, calls about other VMs overtake it, each on a spare connection of
+// its own. The calls about one VM never overtake each other.
+//
 // At the limit, `done` gets an error, unless the caller chose to wait. The thread may still hang,
 // so half of the threads are spares. One host can run at most control_calls / 2 calls at a time (at
 // least one). After kHungLimits times the limit, `on_hung` must cut the connection of a hung call,
@@ -35,30 +40,34 @@ inline constexpr std::size_t kMaxWaiting = 4'096;  ///< calls to one host
 
 class ControlQueue {
  public:
-  /// The host and the connection of a call.
+  /// Where a call goes, and what it is about.
   struct Line {
     actors::HostId host;
-    Owner owner = 0;
+    Owner owner = 0;    ///< the host's connection
+    actors::VmId vm{};  ///< empty: the call is about the whole host
+    Owner spare = 0;    ///< an unused number for a spare connection; 0: the call never overtakes
   };
   using OnHung = std::function<void(Owner)>;
 
   ControlQueue(Scope& scope, const LibvirtSettings& settings, OnHung on_hung);
 
   /// Runs `call` in a thread, then `done` on the loop, once, never from inside this function.
+  /// `call` gets the connection to use: the line's `owner`, or its `spare`, which `call` must open.
   /// `late` is the error for a call that has begun but not ended at its time limit. None: `done`
   /// waits until the call ends or is cut. If the call has not begun at its limit, or too many calls
   /// wait, the error is unreachable.
   template <class T>
   void run(const Line& line, const std::string& what, std::optional<reactor::Errc> late,
-           std::function<reactor::Result<T>()> call, actors::ports::Done<T> done) {
+           std::function<reactor::Result<T>(Owner)> call, actors::ports::Done<T> done) {
     const auto fail = [done](reactor::Error error) { done(std::move(error)); };
     const std::uint64_t id =
         admit({.line = line, .what = what, .late = late, .fail = fail, .start = {}});
     const auto answered = [this, id, done = std::move(done)](reactor::Result<T> result) {
       if (end(id)) done(std::move(result));
     };
-    enqueue(id, [this, call = std::move(call), answered]() mutable {
-      return pool_.submit(std::move(call), answered);
+    enqueue(id, [this, call = std::move(call), answered](Owner connection) mutable {
+      return pool_.submit([call = std::move(call), connection] { return call(connection); },
+                          answered);
     });
   }
 
@@ -66,6 +75,7 @@ class ControlQueue {
   std::size_t hung() const { return hung_; }
 
  private:
+  using Start = std::function<bool(Owner)>;
   struct Call {
     Line line;
     std::string what;
@@ -73,19 +83,30 @@ class ControlQueue {
     std::function<void(reactor::Error)> fail;
     /// Gives the call to a thread. This closure may hold the last reference to a connection.
     /// Closing a connection can take long, so never free the closure on the loop's thread.
-    std::function<bool()> start;
-    bool begun = false;
+    Start start;
+    Owner connection = 0;  ///< the one that it uses; 0: it has not begun
+    bool slow = false;     ///< other calls may overtake it
     bool overdue = false;
+  };
+  /// What a waiting call can do now.
+  enum class Way {
+    host_connection,
+    spare_connection,
+    waits_for_its_vm,  ///< later calls may still begin
+    waits              ///< and so do all later calls to this host
   };
 
   std::uint64_t admit(Call call);
-  void enqueue(std::uint64_t id, std::function<bool()> start);
+  void enqueue(std::uint64_t id, Start start);
   bool end(std::uint64_t id);
   void start_waiting();
-  bool start(std::uint64_t id);
+  void start_waiting(std::deque<std::uint64_t>& calls);
+  Way way_of(const Call& call) const;
+  void start(std::uint64_t id, Owner connection);
+  void became_slow(std::uint64_t id);
   void deadline(std::uint64_t id);
   void still_hung(std::uint64_t id);
-  void let_go(std::function<bool()> start);
+  void let_go(Start start);
   void answer(Call& call, reactor::Errc code, const std::string& detail);
 
   Scope& scope_;
@@ -94,10 +115,11 @@ class ControlQueue {
   std::uint64_t next_ = 1;
   std::map<std::uint64_t, Call> calls_;
   std::map<actors::HostId, std::deque<std::uint64_t>> waiting_;
-  actors::HostId served_;                           ///< the host whose call began last
-  std::map<actors::HostId, std::set<Owner>> busy_;  ///< connections with a call, also a hung one
-  std::size_t fresh_ = 0, hung_ = 0;                ///< calls within and beyond their time limit
-  reactor::ThreadPool pool_;                        ///< last member, so that its threads end first
+  actors::HostId served_;                                      ///< the host whose call began last
+  std::map<actors::HostId, std::set<std::uint64_t>> running_;  ///< includes hung calls
+  std::size_t spares_ = 0;                                     ///< calls on a spare connection
+  std::size_t fresh_ = 0, hung_ = 0;  ///< calls within and beyond their time limit
+  reactor::ThreadPool pool_;          ///< last member, so that its threads end first
 };
 
 }  // namespace drivers::libvirt

@@ -11,6 +11,7 @@
 #include <optional>
 
 #include "actors/base/text.h"
+#include "drivers/job_lock.h"
 #include "drivers/libvirt/mapping.h"
 #include "drivers/libvirt/snapshot_calls.h"
 #include "drivers/pause_mark.h"
@@ -66,20 +67,18 @@ Job reported_job(virDomainPtr domain) {
   const JobStats stats{domain};
   if (stats.answered)
     return stats.type == VIR_DOMAIN_JOB_NONE ? Job::none : to_job(stats.list, stats.count);
-  // On the target of a migration, libvirt answers that only the source has migration statistics.
-  const bool incoming = last_fault().text.find("migration statistics") != std::string::npos;
-  return incoming ? Job::migration : Job::none;
+  const int code = last_fault().code;
+  if (job_lock::means_incoming(code)) return Job::migration;
+  return code == VIR_ERR_OPERATION_TIMEOUT ? Job::other : Job::none;
 }
 
-// virDomainGetJobStats() waits while another command runs on the domain, for up to 30 s if the
-// monitor hangs. So first ask for the control state, which never waits. The state JOB counts as a
-// migration. If another state than OK lasts long, the monitor may hang: that counts as Job::other.
+// virDomainGetJobStats() needs the job lock, so first ask for the control state, which never waits.
+// The state JOB counts as a migration. A lock that stays held counts as Job::other.
 Job job_of(virDomainPtr domain) {
-  constexpr unsigned kLongMs = 500;
   virDomainControlInfo control{};
   if (virDomainGetControlInfo(domain, &control, 0) == 0) {
     if (control.state == VIR_DOMAIN_CONTROL_JOB) return Job::migration;
-    if (control.state != VIR_DOMAIN_CONTROL_OK && control.stateTime > kLongMs) return Job::other;
+    if (control.state != VIR_DOMAIN_CONTROL_OK && !job_lock::is_free(domain)) return Job::other;
   }
   return reported_job(domain);
 }
@@ -97,7 +96,11 @@ bool may_have_pause_mark(int state, int reason) {
          (state == VIR_DOMAIN_RUNNING && reason == VIR_DOMAIN_RUNNING_UNPAUSED);
 }
 
-std::optional<DomainStatus> read_once(virDomainPtr domain) {
+/// What to do with a domain that is starting up. It may be an ordinary start or an incoming
+/// migration, and during an ordinary start, libvirt answers that question only at the end.
+enum class IfStarting { ask_for_job, assume_migration };
+
+std::optional<DomainStatus> read_once(virDomainPtr domain, IfStarting if_starting) {
   int state = 0;
   int reason = 0;
   virDomainInfo info{};
@@ -117,7 +120,9 @@ std::optional<DomainStatus> read_once(virDomainPtr domain) {
     const unsigned id = virDomainGetID(domain);
     out.domain_id = id == std::numeric_limits<unsigned>::max() ? 0 : id;  // max: it has just ended
     const bool migrates = is_part(out.state) && out.state != DomainState::paused_migrating;
-    out.job = migrates ? Job::migration : job_of(domain);
+    const bool starts = state == VIR_DOMAIN_PAUSED && reason == VIR_DOMAIN_PAUSED_STARTING_UP;
+    const bool assumes_migration = starts && if_starting == IfStarting::assume_migration;
+    out.job = migrates || assumes_migration ? Job::migration : job_of(domain);
     if (may_have_pause_mark(state, reason)) out.paused_on = pause_mark::read(domain);
   }
   return out;
@@ -125,10 +130,11 @@ std::optional<DomainStatus> read_once(virDomainPtr domain) {
 
 // None: the domain or the connection is gone. A domain may end between two of our calls. The source
 // of a migration would then show its old state without a job, like a second copy of the VM.
-std::optional<DomainStatus> look(virDomainPtr domain) {
-  auto first = read_once(domain);
+std::optional<DomainStatus> look(virDomainPtr domain,
+                                 IfStarting if_starting = IfStarting::ask_for_job) {
+  auto first = read_once(domain, if_starting);
   const bool rests = first && first->state != DomainState::shut_off && first->job == Job::none;
-  return rests && virDomainIsActive(domain) != 1 ? read_once(domain) : first;
+  return rests && virDomainIsActive(domain) != 1 ? read_once(domain, if_starting) : first;
 }
 
 /// The host's UUID in libvirt. Empty: there is none, or libvirt does not answer.
@@ -155,12 +161,14 @@ std::string on(std::string_view what, const VmId& vm) {
 Domain::Domain(const Conn& conn, const VmId& vm)
     : Domain(virDomainLookupByUUIDString(conn.get(), vm.text().c_str())) {}
 
+// The host counts as connected only after this list, so a start that hangs must not delay it.
 Result<HostDomains> list(const Conn& conn) {
   const auto domains = all_domains(conn.get(), 0);
   if (!domains) return unreachable("listing domains");
   HostDomains out{machine_of(conn), {}};
   for (const auto& domain : *domains)
-    if (auto one = look(domain.get())) out.domains.push_back(std::move(*one));
+    if (auto one = look(domain.get(), IfStarting::assume_migration))
+      out.domains.push_back(std::move(*one));
   if (!alive(conn)) return unreachable("looking at all domains");
   std::ranges::sort(out.domains, {}, &DomainStatus::vm);
   return out;
@@ -194,6 +202,17 @@ Result<actors::ports::MigrationProgress> read_progress(const Conn& conn, const V
   return alive(conn) ? Error{Errc::refused, tried + ": QEMU sends no memory"} : unreachable(tried);
 }
 
+std::vector<VmId> unreadable_among(const Conn& conn, const std::vector<VmId>& vms) {
+  std::vector<VmId> out;
+  if (vms.empty() || job_lock::libvirt_version(conn.get()) < job_lock::kDefinitionNeedsLock)
+    return out;
+  for (const VmId& vm : vms) {
+    const Domain domain{conn, vm};
+    if (domain.get() != nullptr && job_lock::definition_would_wait(domain.get())) out.push_back(vm);
+  }
+  return out;
+}
+
 // Do not use the migratable XML: its CPU model may have features that the running guest lacks.
 std::optional<xml::DomainFacts> read_facts(const Conn& conn, const VmId& vm,
                                            const std::string& host_cpu) {
@@ -211,6 +230,8 @@ Result<Description> describe(const Conn& conn, const VmId& vm) {
   if (state && runs_here(*state) && job_of(domain.get()) == Job::migration)
     return reactor::Error{Errc::busy, std::string{kMigrates} + ": it is left alone"};
   const std::string tried = on("reading the definition of", vm);
+  if (state && job_lock::definition_would_wait(domain.get()))
+    return Error{Errc::busy, tried + ": libvirt is busy with the VM, or its QEMU hangs"};
   const bool is_off = state == DomainState::shut_off;
   const unsigned flags =
       VIR_DOMAIN_XML_SECURE | (is_off ? VIR_DOMAIN_XML_INACTIVE : VIR_DOMAIN_XML_MIGRATABLE);
@@ -310,6 +331,18 @@ int abort_job(virDomainPtr domain, bool paused) {
   return code;
 }
 
+// Returns why the VM belongs to other software; empty: it does not. libvirt kills a QEMU without
+// the job lock, so a kill must not wait for the definition of a stuck VM. Then only the actors'
+// check protects the VM, which uses the definition that nemuri read last.
+std::string why_managed_by_others(virDomainPtr domain, DomainAct act) {
+  const bool steers = act == DomainAct::abort || act == DomainAct::pause_postcopy ||
+                      act == DomainAct::suspend || act == DomainAct::set_downtime;
+  const bool kills =
+      act == DomainAct::destroy || act == DomainAct::discard || act == DomainAct::switch_off;
+  if (steers || (kills && job_lock::definition_would_wait(domain))) return {};
+  return why_not_ours(take_text(virDomainGetXMLDesc(domain, 0)).value_or(""));
+}
+
 // Returns why the action must not be done now; empty: it may be done. Somebody may have started,
 // saved, renamed or migrated the VM since nemuri decided.
 std::string why_not(virDomainPtr domain, const ActCall& wanted) {
@@ -317,12 +350,7 @@ std::string why_not(virDomainPtr domain, const ActCall& wanted) {
   const DomainAct act = wanted.act;
   const std::string name = actors::clean_name(virDomainGetName(domain));
   if (wanted.name && name != *wanted.name) return "the VM's name is now " + actors::as_name(name);
-  const bool steers = act == DomainAct::abort || act == DomainAct::pause_postcopy ||
-                      act == DomainAct::suspend || act == DomainAct::set_downtime;
-  if (std::string why =
-          steers ? "" : why_not_ours(take_text(virDomainGetXMLDesc(domain, 0)).value_or(""));
-      !why.empty())
-    return why;
+  if (std::string why = why_managed_by_others(domain, act); !why.empty()) return why;
   if (act == DomainAct::abort && reported_job(domain) == Job::other)
     return "its job is no migration";  // libvirt would abort any job, for example a save
   if (act == DomainAct::set_downtime && reported_job(domain) != Job::migration)
@@ -377,7 +405,9 @@ int call(virDomainPtr domain, const ActCall& wanted, bool paused) {
   return -1;
 }
 
-// QEMU locks its images itself, and has only words for a conflict. virtlockd has an error code.
+// virtlockd has an error code for a conflict. QEMU's own locks have none, so only a line of QEMU's
+// log shows their conflict. QEMU does not translate that line (block/file-posix.c), and libvirt
+// repeats it unchanged. If a later QEMU words it differently, the start fails without a retry.
 Errc why_not_started(const Conn& conn, const Fault& fault) {
   if (!alive(conn) || fault.code == VIR_ERR_OPERATION_TIMEOUT) return Errc::outcome_unknown;
   const auto says = [&](const char* words) { return fault.text.find(words) != std::string::npos; };

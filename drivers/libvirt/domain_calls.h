@@ -35,6 +35,9 @@ reactor::Result<actors::ports::DomainStatus> look_up(const Conn& conn, const act
 reactor::Result<actors::ports::MigrationProgress> read_progress(const Conn& conn,
                                                                 const actors::VmId& vm);
 
+/// Returns those VMs for which read_facts() would have to wait now (drivers/job_lock.h).
+std::vector<actors::VmId> unreadable_among(const Conn& conn, const std::vector<actors::VmId>& vms);
+
 /// Reads the domain's current XML with xml::read_domain(). None: it is gone, or cannot be read.
 std::optional<xml::DomainFacts> read_facts(const Conn& conn, const actors::VmId& vm,
                                            const std::string& host_cpu);

@@ -100,8 +100,9 @@ void Hypervisor::close(const HostId& host) {
 }
 
 template <class T>
-void Hypervisor::call(const HostId& host, const std::string& what, std::optional<Errc> late,
-                      std::function<Result<T>(const Conn&)> run, Done<T> done) {
+void Hypervisor::call(const HostId& host, const VmId& vm, const std::string& what,
+                      std::optional<Errc> late, std::function<Result<T>(const Conn&)> run,
+                      Done<T> done) {
   const auto link = peers_.find(host);
   if (!link) return scope_.post([done, error = not_connected(what, host)] { done(error); });
   // If events arrived before the answer, the listener must get them before `done` runs.
@@ -109,9 +110,21 @@ void Hypervisor::call(const HostId& host, const std::string& what, std::optional
     events_.catch_up();
     scope_.post([done, result] { done(result); });
   };
-  lane_.run<T>(
-      {host, link->owner}, what, late,
-      [held = link->connection, run = std::move(run)] { return run(held->conn()); }, answered);
+  auto on_connection = [this, open = *link, run = std::move(run)](Owner owner) -> Result<T> {
+    if (owner == open.owner) return run(open.connection->conn());
+    const auto spare = connect_spare(open.uri, owner);
+    return spare.ok() ? run(spare.value()) : spare.error();
+  };
+  lane_.run<T>({host, link->owner, vm, ++last_owner_}, what, late, std::move(on_connection),
+               answered);
+}
+
+// Runs in a thread. The call may have waited already, so connecting gets half of its time limit.
+Result<Conn> Hypervisor::connect_spare(const std::string& uri, Owner owner) {
+  scope_.post([this, owner] {
+    scope_.after(settings_.call_timeout / 2, [this, owner] { events_.cut_if_connecting(owner); });
+  });
+  return connect(uri, owner);
 }
 
 // A start takes minutes with huge pages, or while an NFS server is in its grace time. On its own
@@ -158,7 +171,7 @@ void Hypervisor::ping(const actors::ports::Witness& witness, Done<bool> done) {
 }
 
 void Hypervisor::look_up(const HostId& host, const VmId& vm, Done<DomainStatus> done) {
-  call<DomainStatus>(host, "looking at VM " + vm.text(), Errc::unreachable,
+  call<DomainStatus>(host, vm, "looking at VM " + vm.text(), Errc::unreachable,
                      about(libvirt::look_up, vm),
                      [this, host, vm, done = std::move(done)](const Result<DomainStatus>& look) {
                        if (look.ok() && look.value().shutoff == ShutoffReason::migrated)
@@ -181,25 +194,25 @@ void Hypervisor::await_removal(const HostId& host, const VmId& vm, Duration paus
       peers_.add_event(host, {vm, VIR_DOMAIN_EVENT_UNDEFINED});
   };
   scope_.after(pause, [this, host, vm, checked] {
-    call<DomainStatus>(host, "looking at VM " + vm.text(), Errc::unreachable,
+    call<DomainStatus>(host, vm, "looking at VM " + vm.text(), Errc::unreachable,
                        about(libvirt::look_up, vm), checked);
   });
 }
 
 void Hypervisor::read_progress(const HostId& source, const VmId& vm, Done<MigrationProgress> done) {
-  call<MigrationProgress>(source, "reading the progress of VM " + vm.text(), Errc::unreachable,
+  call<MigrationProgress>(source, vm, "reading the progress of VM " + vm.text(), Errc::unreachable,
                           about(libvirt::read_progress, vm), std::move(done));
 }
 
 void Hypervisor::describe(const HostId& host, const VmId& vm, Done<Description> done) {
-  call<Description>(host, "reading the definition of VM " + vm.text(), Errc::unreachable,
+  call<Description>(host, vm, "reading the definition of VM " + vm.text(), Errc::unreachable,
                     about(libvirt::describe, vm), std::move(done));
 }
 
 void Hypervisor::remove_snapshots(const HostId& host, const VmId& vm, const VmSnapshots& saved,
                                   Done<Unit> done) {
   call<Unit>(
-      host, "removing the metadata of snapshots", Errc::outcome_unknown,
+      host, vm, "removing the metadata of snapshots", Errc::outcome_unknown,
       [vm, saved](const Conn& conn) { return libvirt::remove_snapshots(conn, vm, saved); },
       std::move(done));
 }
@@ -207,15 +220,33 @@ void Hypervisor::remove_snapshots(const HostId& host, const VmId& vm, const VmSn
 void Hypervisor::restore_snapshots(const HostId& host, const VmId& vm, const VmSnapshots& saved,
                                    Done<Unit> done) {
   call<Unit>(
-      host, "restoring the metadata of snapshots", Errc::outcome_unknown,
+      host, vm, "restoring the metadata of snapshots", Errc::outcome_unknown,
       [vm, saved](const Conn& conn) { return libvirt::restore_snapshots(conn, vm, saved); },
       std::move(done));
 }
 
+// Leaves out the VMs whose definitions cannot be read now, so that they do not delay the others.
 void Hypervisor::inspect(const InspectCall& call, Done<Inspection> done) {
-  this->call<Inspection>(
-      call.host, "probing the host", Errc::unreachable,
-      [call](const Conn& conn) { return libvirt::inspect(conn, call); }, std::move(done));
+  const auto run = [this, call](const Conn& conn) {
+    InspectCall readable = call;
+    for (const VmId& vm : unreadable_among(conn, call.vms)) {
+      std::erase(readable.vms, vm);
+      scope_.post([this, host = call.host, vm] { announce_change_later(host, vm); });
+    }
+    return libvirt::inspect(conn, readable);
+  };
+  this->call<Inspection>(call.host, {}, "probing the host", Errc::unreachable, run,
+                         std::move(done));
+}
+
+// The listener asks for a definition only when it has changed. If the answer lacked the VM, the
+// listener would keep the old definition. This event makes it ask again.
+void Hypervisor::announce_change_later(const HostId& host, const VmId& vm) {
+  if (!unannounced_changes_.emplace(host, vm).second) return;
+  scope_.after(settings_.call_timeout, [this, host, vm] {
+    unannounced_changes_.erase({host, vm});
+    peers_.add_event(host, {vm, VIR_DOMAIN_EVENT_DEFINED, VIR_DOMAIN_EVENT_DEFINED_UPDATED});
+  });
 }
 
 // start_postcopy() does not switch a paused VM. So after a failed switch, ask whether somebody
@@ -232,7 +263,7 @@ void Hypervisor::act(const actors::ports::ActCall& wanted, Done<Unit> done) {
   const bool destroys = act == DomainAct::destroy || act == DomainAct::discard;
   const auto late = destroys ? std::nullopt : std::optional{Errc::outcome_unknown};
   call<Unit>(
-      host, std::string{doing(act)} + " VM " + vm.text(), late,
+      host, vm, std::string{doing(act)} + " VM " + vm.text(), late,
       [wanted, job](const Conn& conn) { return libvirt::act(conn, wanted, job.get()); },
       [wanted, this, done = std::move(done)](const Result<Unit>& result) {
         if (wanted.act == DomainAct::switch_over && !result.ok())
@@ -351,7 +382,7 @@ bool Hypervisor::copied_first(const HostId& source, const VmId& vm) const {
 }
 
 void Hypervisor::ask_who_paused(const HostId& source, const VmId& vm) {
-  call<bool>(source, "asking who paused VM " + vm.text(), Errc::unreachable,
+  call<bool>(source, vm, "asking who paused VM " + vm.text(), Errc::unreachable,
              about(paused_by_somebody, vm), [this, source, vm](const Result<bool>& paused) {
                if (paused.ok() && paused.value())
                  listener_.domain_event({source, vm, actors::ports::DomainEvent::suspended});
@@ -382,7 +413,7 @@ void Hypervisor::try_switch(Owner id) {
   migration.asked = true;
   const MigrateCall& of = migration.call;
   call<Switch>(
-      of.source, "switching VM " + of.vm.text() + " to postcopy", Errc::outcome_unknown,
+      of.source, of.vm, "switching VM " + of.vm.text() + " to postcopy", Errc::outcome_unknown,
       [vm = of.vm, job = migration.job](const Conn& conn) {
         return start_postcopy(conn, vm, job.get());
       },

@@ -83,13 +83,17 @@ class Hypervisor final : public actors::ports::Hypervisor {
     int tries = 0;
   };
 
+  /// A short call (control_queue.h). `vm` is empty if the call is about the whole host.
   template <class T>
-  void call(const actors::HostId& host, const std::string& what, std::optional<reactor::Errc> late,
-            std::function<reactor::Result<T>(const Conn&)> run, actors::ports::Done<T> done);
+  void call(const actors::HostId& host, const actors::VmId& vm, const std::string& what,
+            std::optional<reactor::Errc> late, std::function<reactor::Result<T>(const Conn&)> run,
+            actors::ports::Done<T> done);
+  reactor::Result<Conn> connect_spare(const std::string& uri, Owner owner);
   void call_start(const actors::HostId& host,
                   std::function<reactor::Result<reactor::Unit>(const Conn&)> run,
                   actors::ports::Done<reactor::Unit> done);
   void await_removal(const actors::HostId& host, const actors::VmId& vm, reactor::Duration pause);
+  void announce_change_later(const actors::HostId& host, const actors::VmId& vm);
   HostConnectionEvents connection_events();
   void announced(const actors::HostId& host, const Announcement& announcement);
   void on_pass(const actors::HostId& source, const PassBegun& pass);
@@ -116,7 +120,7 @@ class Hypervisor final : public actors::ports::Hypervisor {
   /// a late abort is refused.
   std::map<actors::VmId, std::shared_ptr<OwnJob>> jobs_;
   std::map<actors::HostId, EventReader> readers_;
-  std::set<std::pair<actors::HostId, actors::VmId>> awaited_removals_;
+  std::set<std::pair<actors::HostId, actors::VmId>> awaited_removals_, unannounced_changes_;
   Reach reach_;
   HostConnections peers_;
   ControlQueue lane_;

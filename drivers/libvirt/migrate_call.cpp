@@ -10,6 +10,7 @@
 namespace drivers::libvirt {
 
 using actors::ports::DomainState;
+using actors::ports::DomainStatus;
 using actors::ports::Job;
 using actors::ports::MigrateCall;
 using actors::ports::MigrationMode;
@@ -93,15 +94,13 @@ bool stays_at_source(const Conn& conn, const actors::VmId& vm) {
 
 // Says why the VM must not migrate now, for example that it is paused. We check this right before
 // the migration, because the VM's state may have changed since the plan.
-std::optional<std::string_view> somebody_at_work(const Conn& conn, const MigrateCall& call) {
-  const auto look = look_up(conn, call.vm);
-  if (!look.ok()) return std::nullopt;
-  if (call.method.paused == true && !waits_for_memory(look.value(), call.source))
+std::optional<std::string_view> somebody_at_work(const Conn& conn, const MigrateCall& call,
+                                                 const DomainStatus& status) {
+  if (call.method.paused == true && !waits_for_memory(status, call.source))
     return "it no longer waits for memory";
-  if (call.method.paused != true && look.value().state == DomainState::paused)
-    return "it is paused";
-  if (look.value().job == Job::migration) return kMigrates;
-  if (look.value().job == Job::other) return "somebody saves, copies or backs it up";
+  if (call.method.paused != true && status.state == DomainState::paused) return "it is paused";
+  if (status.job == Job::migration) return kMigrates;
+  if (status.job == Job::other) return "somebody saves, copies or backs it up";
   const Domain domain{conn, call.vm};
   if (virDomainListAllCheckpoints(domain.get(), nullptr, 0) > 0)
     return "it has a new checkpoint";  // libvirt would drop it, but refuses a new snapshot itself
@@ -114,22 +113,31 @@ Error left_alone(std::string_view tried, std::string_view why) {
   return {Errc::busy, fmt::format("{}: {}: it is left alone", tried, why)};
 }
 
-// True if somebody began a migration between our check and our call.
-bool came_second(const Fault& fault) {
-  return fault.code == VIR_ERR_OPERATION_INVALID &&
-         fault.text.find("another migration job is already running") != std::string::npos;
+// True if somebody began a migration between our check and our call. libvirt's error code for that
+// (qemuMigrationJobIsAllowed) has other causes, too. After those, the VM has no migration job.
+bool came_second(const Conn& conn, const actors::VmId& vm, const Fault& fault) {
+  if (fault.code != VIR_ERR_OPERATION_INVALID) return false;
+  const auto look = look_up(conn, vm);
+  return look.ok() && runs_here(look.value().state) && look.value().job == Job::migration;
 }
 
-// If the owner pauses the VM while the source connects to the target, libvirt refuses a postcopy,
-// and lets the VM run again. So pause it again.
-void keep_paused(const Conn& conn, const actors::VmId& vm, const Fault& fault) {
-  if (fault.text.find("paused migration") == std::string::npos) return;
-  const auto look = look_up(conn, vm);
+// If the owner pauses the VM while the source connects to the target, libvirt refuses a postcopy
+// (qemuMigrationSrcBeginPhase), and lets the VM run again. So pause it again. The error code has
+// other causes, too. But libvirt gives a VM the state running_canceled only when it ends a pause.
+// That state lasts, so it proves a pause only if the VM did not have it `before` our call.
+void keep_paused(const Conn& conn, const MigrateCall& call, DomainState before,
+                 const Fault& fault) {
+  const bool may_be_for_pause =
+      may_be_postcopy(call.method.mode) && fault.code == VIR_ERR_ARGUMENT_UNSUPPORTED;
+  if (!may_be_for_pause || before == DomainState::running_canceled) return;
+  const auto look = look_up(conn, call.vm);
   if (look.ok() && look.value().state == DomainState::running_canceled)
-    static_cast<void>(act(conn, {{}, vm, actors::ports::DomainAct::suspend}, nullptr));
+    static_cast<void>(act(conn, {{}, call.vm, actors::ports::DomainAct::suspend}, nullptr));
 }
 
 // True if the target answered but its copy was gone, or its QEMU got SIGTERM (`virsh destroy`).
+// The target's events show both, too. The error only adds evidence for the case that they are late.
+// The words are from QEMU's log, which no locale translates.
 bool ended_at_target(const Fault& fault) {
   return fault.code == VIR_ERR_NO_DOMAIN ||
          fault.text.find("terminating on signal 15") != std::string::npos;
@@ -165,8 +173,13 @@ MigrateEnd migrate(const std::string& source_uri, Owner owner, const MigrateCall
     return {failed(virConnectIsAlive(conn.value().get()) == 1 ? Errc::refused : Errc::unreachable,
                    tried, last_fault(), "nothing was begun: look where the VM is"),
             {}};
+  std::optional<DomainState> before;  // none: a resume, or libvirt does not answer
   if (kind == MigrateKind::whole)
-    if (const auto why = somebody_at_work(conn.value(), call)) return {left_alone(tried, *why), {}};
+    if (const auto look = look_up(conn.value(), call.vm); look.ok()) {
+      if (const auto why = somebody_at_work(conn.value(), call, look.value()))
+        return {left_alone(tried, *why), {}};
+      before = look.value().state;
+    }
   Params params;
   fill(params, call);
   const unsigned flags = flags_of(call, kind, domain.get());
@@ -176,8 +189,9 @@ MigrateEnd migrate(const std::string& source_uri, Owner owner, const MigrateCall
   const Fault fault = last_fault();
   job.may_run = virConnectIsAlive(conn.value().get()) != 1;
   if (code == 0) return {Unit{}, {}};
-  if (kind == MigrateKind::whole && came_second(fault)) return {left_alone(tried, kMigrates), {}};
-  keep_paused(conn.value(), call.vm, fault);
+  if (kind == MigrateKind::whole && came_second(conn.value(), call.vm, fault))
+    return {left_alone(tried, kMigrates), {}};
+  if (before) keep_paused(conn.value(), call, *before, fault);
   const auto advice = kind == MigrateKind::resume ? kLookFirst : kNotBegun;
   if (refused_before_start(fault.code)) return {failed(Errc::refused, tried, fault, advice), {}};
   return failed_later(conn.value(), call, tried, fault);

@@ -34,8 +34,8 @@ class Hanging {
   void end() {
     if (!std::exchange(ended_, true)) latch_.count_down();
   }
-  std::function<Result<int>()> call() {
-    return [this] {
+  std::function<Result<int>(Owner)> call() {
+    return [this](Owner) {
       latch_.wait();
       return Result<int>{1};
     };
@@ -56,7 +56,7 @@ struct Answers {
 const ControlQueue::Line kSick{HostId{"sick"}, 5};
 const ControlQueue::Line kWell{HostId{"well"}, 6};
 
-Result<int> two() {
+Result<int> two(Owner /*connection*/) {
   return 2;
 }
 
@@ -136,6 +136,35 @@ TEST_CASE_FIXTURE(
   CHECK(world.until([&] { return sick.all.size() == kCalls; }));
 }
 
+TEST_CASE("control lane: a spare connection that hangs is cut, and the host's connection is not") {
+  World world;
+  Scope scope{world.loop};
+  Answers answers;
+  Hanging first, second;
+  std::atomic<Owner> used = 0;
+  std::vector<Owner> cut;
+  LibvirtSettings settings;
+  settings.call_timeout = 1s;  // the second call must begin within this time
+  ControlQueue lane{scope, settings, [&](Owner owner) {
+                      cut.push_back(owner);
+                      second.end();
+                    }};
+  lane.run<int>({kSick.host, kSick.owner, {0, 1}, 7}, "pausing", Errc::unreachable, first.call(),
+                answers.done());
+  const auto overtake = [&, hang = second.call()](Owner owner) {
+    used = owner;
+    return hang(owner);
+  };
+  lane.run<int>({kSick.host, kSick.owner, {0, 2}, 8}, "pausing", Errc::unreachable, overtake,
+                answers.done());
+  CHECK(world.until([&] { return used != 0; }));
+  first.end();
+  CHECK(world.until([&] { return !cut.empty(); }));
+  second.end();
+  CHECK(used == 8);
+  CHECK(cut == std::vector<Owner>{8});
+}
+
 TEST_CASE("control lane: a call that hangs on: its connection is cut, by its own number") {
   World world;
   Scope scope{world.loop};
@@ -173,7 +202,8 @@ TEST_CASE(
       auto held = std::make_shared<Held>(std::this_thread::get_id(), gone, gone_on_loop);
       lane.run<int>(
           kSick, "looking", Errc::unreachable,
-          [held = std::move(held), hang = hanging.call()] { return hang(); }, answers.done());
+          [held = std::move(held), hang = hanging.call()](Owner owner) { return hang(owner); },
+          answers.done());
     }
     CHECK(world.until([&] { return answers.all.size() == 10; }));
     hanging.end();
