@@ -34,7 +34,7 @@ TEST_CASE("balloons: a pause leaves its mark in the running domain, until the VM
                                          virDomainFree};
   REQUIRE(domain);
   const auto change = [&](auto kind) {
-    return tools::agent::change_memory(libvirt.get(), {kind, drivers::id_of(domain.get())}, {"r5"})
+    return tools::agent::change_memory(domain.get(), {kind, drivers::id_of(domain.get())}, {"r5"})
         .ok();
   };
   REQUIRE(change(pause));

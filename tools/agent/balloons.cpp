@@ -64,13 +64,10 @@ bool allows_changes(virDomainPtr domain) {
   return type == VIR_DOMAIN_JOB_NONE || operation == VIR_DOMAIN_JOB_OPERATION_BACKUP;
 }
 
-reactor::Result<reactor::Unit> change_memory(virConnectPtr connection, const MemoryAction& action,
+reactor::Result<reactor::Unit> change_memory(virDomainPtr domain, const MemoryAction& action,
                                              const actors::HostId& host) {
-  const drivers::Owned<virDomain> domain{
-      virDomainLookupByUUIDString(connection, action.vm.text().c_str()), virDomainFree};
-  if (domain && !allows_changes(domain.get()))
-    return reactor::Error{reactor::Errc::refused, "it has a job"};
-  if (domain && call_libvirt(domain.get(), action, host) == 0) return reactor::Unit{};
+  if (!allows_changes(domain)) return reactor::Error{reactor::Errc::refused, "it has a job"};
+  if (call_libvirt(domain, action, host) == 0) return reactor::Unit{};
   return reactor::Error{reactor::Errc::refused, virGetLastErrorMessage()};
 }
 

@@ -45,7 +45,7 @@ class Balloons {
 /// False: the domain has a job, or its QEMU hangs. Blocks.
 bool allows_changes(virDomainPtr domain);
 /// Changes only the running domain. Blocks. Errors: refused.
-reactor::Result<reactor::Unit> change_memory(virConnectPtr connection,
+reactor::Result<reactor::Unit> change_memory(virDomainPtr domain,
                                              const actors::agent::MemoryAction& action,
                                              const actors::HostId& host);
 

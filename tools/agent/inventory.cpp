@@ -3,6 +3,7 @@
 #include <libvirt/virterror.h>
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "drivers/libvirt_objects.h"
@@ -65,27 +66,16 @@ reactor::Result<DomainList> read_domains(virConnectPtr connection) {
 
 // NOWAIT: if a domain is busy with a job, libvirt leaves out the figures of its monitor instead of
 // waiting for the job.
-reactor::Result<std::vector<GuestFigures>> read_guests(virConnectPtr connection,
-                                                       const std::vector<actors::VmId>& vms) {
-  const auto domains = drivers::all_domains(connection, VIR_CONNECT_LIST_DOMAINS_ACTIVE);
-  if (!domains) return reactor::Error{reactor::Errc::unreachable, "listing the domains"};
-  std::vector<virDomainPtr> wanted;
-  for (const auto& domain : *domains)
-    if (std::ranges::binary_search(vms, drivers::id_of(domain.get())))
-      wanted.push_back(domain.get());
-  std::vector<GuestFigures> out;
-  if (wanted.empty()) return out;
-  wanted.push_back(nullptr);
+reactor::Result<GuestFigures> read_guest(virDomainPtr domain) {
+  std::array<virDomainPtr, 2> list{domain, nullptr};
   virDomainStatsRecordPtr* records = nullptr;
   const int count =
-      virDomainListGetStats(wanted.data(), VIR_DOMAIN_STATS_BALLOON | VIR_DOMAIN_STATS_INTERFACE,
+      virDomainListGetStats(list.data(), VIR_DOMAIN_STATS_BALLOON | VIR_DOMAIN_STATS_INTERFACE,
                             &records, VIR_CONNECT_GET_ALL_DOMAINS_STATS_NOWAIT);
-  if (count < 0)
-    return reactor::Error{reactor::Errc::unreachable, "reading the domains' statistics"};
-  for (int i = 0; i < count; ++i)
-    out.push_back(figures_of(*records[i]));
-  virDomainStatsRecordListFree(records);
-  return out;
+  const std::unique_ptr<virDomainStatsRecordPtr, void (*)(virDomainStatsRecordPtr*)> owned{
+      records, virDomainStatsRecordListFree};
+  if (count != 1) return reactor::Error{reactor::Errc::refused, virGetLastErrorMessage()};
+  return figures_of(**records);
 }
 
 bool InventoryWatch::due(reactor::Instant now, const DomainList& domains) {
@@ -93,15 +83,17 @@ bool InventoryWatch::due(reactor::Instant now, const DomainList& domains) {
   std::vector<Mark> seen;
   for (const DomainCounters& domain : domains)
     seen.emplace_back(domain.vm, domain.name, domain.vcpus, domain.guest.size);
-  const bool is_due =
-      asked_ || seen != put_ || now >= put_at_ + every_ * (has_changed_ ? 1 : stretch());
+  const bool may_be_complete_now = !is_complete_ && has_changed_;
+  const bool is_due = asked_ || may_be_complete_now || seen != put_ ||
+                      now >= put_at_ + every_ * (has_changed_ ? 1 : stretch());
   if (!is_due || asked_) return is_due;
   asked_ = std::move(seen);
   has_changed_ = false;
   return true;
 }
 
-bool InventoryWatch::put(std::vector<actors::ports::InventoryVm> inventory) {
+bool InventoryWatch::put(std::vector<actors::ports::InventoryVm> inventory, bool is_complete) {
+  is_complete_ = is_complete;
   if (asked_) put_ = *std::exchange(asked_, std::nullopt);
   put_at_ = now_;
   const bool changed = !known_ || inventory != inventory_;

@@ -16,9 +16,8 @@
 
 namespace tools::agent {
 
-// Errors of these two: unreachable; virGetLastError() has the reason.
-
-/// All active domains, without what their processes and guests say. Asks no QEMU.
+/// All active domains, without what their processes and guests say. Asks no QEMU. Errors:
+/// unreachable; virGetLastError() has the reason.
 reactor::Result<DomainList> read_domains(virConnectPtr connection);
 
 /// What only the QEMU of a domain knows.
@@ -28,10 +27,8 @@ struct GuestFigures {
   reactor::Duration age{};                        ///< of `usable`
   IoCounters io{};
 };
-/// `vms` is sorted. Leaves out domains that are gone. Blocks for up to 30 s if the monitor of a
-/// domain hangs (libvirt.md §3).
-reactor::Result<std::vector<GuestFigures>> read_guests(virConnectPtr connection,
-                                                       const std::vector<actors::VmId>& vms);
+/// Blocks for as long as the domain's QEMU hangs (libvirt.md §3). Errors: refused.
+reactor::Result<GuestFigures> read_guest(virDomainPtr domain);
 
 /// Decides when to read the inventory again: at once if the list of domains differs, and else at an
 /// interval. A reading takes some milliseconds for each VM, so on a host with many VMs the interval
@@ -47,8 +44,9 @@ class InventoryWatch {
   /// Returns true if the inventory must be read now. Then call put().
   bool due(reactor::Instant now, const DomainList& domains);
 
-  /// Returns true if the inventory has changed, or is the first one.
-  bool put(std::vector<actors::ports::InventoryVm> inventory);
+  /// Returns true if the inventory has changed, or is the first one. An incomplete inventory is due
+  /// again as soon as libvirt changes a domain, as it does at the end of a start or a migration.
+  bool put(std::vector<actors::ports::InventoryVm> inventory, bool is_complete = true);
 
   bool known() const { return known_; }
   const std::vector<actors::ports::InventoryVm>& inventory() const { return inventory_; }
@@ -57,7 +55,7 @@ class InventoryWatch {
   using Mark = std::tuple<actors::VmId, std::string, std::int32_t, actors::Kib>;
 
   reactor::Duration every_;
-  bool known_ = false, has_changed_ = false;
+  bool known_ = false, has_changed_ = false, is_complete_ = true;
   std::vector<actors::ports::InventoryVm> inventory_;
   /// The domains that existed when due() asked for a read. The read may miss newer domains.
   std::optional<std::vector<Mark>> asked_;

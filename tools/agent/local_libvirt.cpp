@@ -6,6 +6,7 @@
 #include <cstdlib>
 #include <utility>
 
+#include "drivers/job_lock.h"
 #include "drivers/libvirt_objects.h"
 #include "drivers/xml/capabilities_xml.h"
 #include "tools/agent/autostart.h"
@@ -26,7 +27,10 @@ using reactor::Errc;
 using reactor::Error;
 using reactor::Result;
 
-constexpr auto kFirstPause = 500ms, kMaxPause = 10'000ms;
+// A pause flushes the VM's disks, so a change may take longer than a read.
+constexpr Duration kReadLimit = 2s, kChangeLimit = 5s;
+// Together they leave libvirtd four of its 20 threads. Only figures are read from every QEMU.
+constexpr std::size_t kMaxLateFigures = 8, kMaxLateDefinitions = 4, kMaxLateChanges = 4;
 constexpr std::size_t kProbesAtOnce = 4, kProbesWaiting = 16;
 constexpr std::size_t kChangesAtOnce = 2, kChangesWaiting = 4'096;
 
@@ -62,11 +66,13 @@ std::string read_machine(virConnectPtr connection) {
   return capabilities ? capabilities->uuid : std::string{};
 }
 
-Definitions definitions_of(virDomainPtr domain) {
+Result<Definitions> definitions_of(virDomainPtr domain) {
+  if (drivers::job_lock::definition_would_wait(domain))
+    return Error{Errc::busy, "libvirt is busy with the VM, or its QEMU hangs"};
   const auto read = [&](unsigned flags) {
     return drivers::take_text(virDomainGetXMLDesc(domain, flags)).value_or("");
   };
-  return {read(0), read(VIR_DOMAIN_XML_INACTIVE)};
+  return Definitions{read(0), read(VIR_DOMAIN_XML_INACTIVE)};
 }
 
 std::vector<std::string> external_snapshots_of(virDomainPtr domain) {
@@ -81,23 +87,15 @@ std::vector<std::string> external_snapshots_of(virDomainPtr domain) {
   return out;
 }
 
-Result<ProbeResult> answer_probe(virConnectPtr connection, Prober& prober, Freezes& freezes,
-                                 const Probe& probe) {
-  // After a restart of libvirtd, only a call shows that the connection is dead.
-  if (virConnectNumOfDomains(connection) < 0)
-    return Error{Errc::unreachable, "counting the domains"};
-  if (!probe.vm) return ProbeResult{.resources = prober.answer(connection, probe)};
-  const drivers::Owned<virDomain> domain{
-      virDomainLookupByUUIDString(connection, probe.vm->text().c_str()), virDomainFree};
-  if (!domain) return ProbeResult{.unmovable = virGetLastErrorMessage()};
-  Definitions definitions = definitions_of(domain.get());
-  definitions.snapshots = external_snapshots_of(domain.get());
-  ProbeResult out = Inspection{prober, connection}.all_of(definitions);
-  UseFinder finder{prober.settings()};
-  finder.look_at(*probe.vm, definitions);
-  out.uses = finder.take();
-  freezes.ask(domain.get(), definitions.running, out.uses);
-  return out;
+// What libvirt tells about a VM without its job lock. None: the VM has ended.
+std::optional<InventoryVm> name_and_size_of(virDomainPtr domain) {
+  virDomainInfo info{};
+  if (virDomainGetInfo(domain, &info) < 0) return std::nullopt;
+  return InventoryVm{.vm = drivers::id_of(domain),
+                     .name = virDomainGetName(domain),
+                     .vcpus = info.nrVirtCpu,
+                     .max_memory = {static_cast<std::int64_t>(info.maxMem)},
+                     .unmovable = {}};
 }
 
 /// Adds the VMs that are shut off, and the images of other hosts.
@@ -108,29 +106,6 @@ VmUses with_other_uses(virConnectPtr connection, UseFinder finder) {
                      {"", drivers::take_text(virDomainGetXMLDesc(domain.get(), 0)).value_or("")});
   finder.look_at_other_images();
   return finder.take();
-}
-
-Result<Inventory> read_inventories(virConnectPtr connection, Prober& prober, Freezes& freezes) {
-  auto autostart = pending_autostart(connection, prober.settings().state_dir);
-  std::string machine = read_machine(connection);
-  const auto domains = drivers::all_domains(connection, VIR_CONNECT_LIST_DOMAINS_ACTIVE);
-  if (!domains) return Error{Errc::unreachable, "listing the domains"};
-  std::vector<InventoryVm> inventory;
-  Inspection inspection{prober, connection};
-  UseFinder finder{prober.settings()};
-  VmUses uses;
-  for (const auto& domain : *domains) {
-    const Definitions definitions = definitions_of(domain.get());
-    auto vm = inspection.summary(definitions);
-    if (!vm) continue;  // it has ended meanwhile
-    finder.look_at(vm->vm, definitions);
-    if (freezes.was_frozen(domain.get())) freezes.ask(domain.get(), definitions.running, uses);
-    inventory.push_back(*std::move(vm));
-  }
-  std::ranges::move(with_other_uses(connection, std::move(finder)), std::back_inserter(uses));
-  std::ranges::sort(inventory, {}, &InventoryVm::vm);
-  return Inventory{std::move(machine), std::move(inventory), std::move(autostart), std::move(uses),
-                   other_services(prober.settings())};
 }
 
 Result<std::vector<std::string>> read_residents(virConnectPtr connection) {
@@ -157,10 +132,12 @@ Result<std::string> read_waiting(virConnectPtr connection, const actors::VmId& v
 // Without an error function, libvirt prints errors on stderr. We return them as results.
 LocalLibvirt::LocalLibvirt(reactor::Loop& loop, const AgentSettings& settings)
     : loop_(loop),
-      uri_(settings.libvirt),
       host_(settings.host),
-      prober_(settings),
-      pause_(kFirstPause),
+      connection_(settings.libvirt),
+      figure_calls_(connection_, kReadLimit, kMaxLateFigures),
+      definition_calls_(connection_, kReadLimit, kMaxLateDefinitions),
+      change_calls_(connection_, kChangeLimit, kMaxLateChanges),
+      prober_(settings, [this](virConnectPtr stale) { connection_.retire(stale); }),
       domains_(loop),
       guests_(loop),
       inventory_(loop),
@@ -180,17 +157,86 @@ void LocalLibvirt::domains(Duration limit, Done<DomainList> done) {
 
 void LocalLibvirt::guests(std::vector<actors::VmId> vms, Duration limit,
                           Done<std::vector<GuestFigures>> done) {
-  const auto call = [vms = std::move(vms)](virConnectPtr connection) {
-    return read_guests(connection, vms);
+  const auto call = [this, vms = std::move(vms)](virConnectPtr /*connection*/) {
+    std::vector<GuestFigures> out;
+    for (const actors::VmId& vm : vms)
+      if (const auto figures = figure_calls_.run<GuestFigures>(vm, read_guest); figures.ok())
+        out.push_back(figures.value());
+    return out;
   };
   ask<std::vector<GuestFigures>>(guests_, limit, call, std::move(done));
 }
 
 void LocalLibvirt::inventory(Duration limit, Done<Inventory> done) {
-  const auto call = [this](virConnectPtr connection) {
-    return read_inventories(connection, prober_, freezes_);
-  };
+  const auto call = [this](virConnectPtr connection) { return read_inventory(connection); };
   ask<Inventory>(inventory_, limit, call, std::move(done));
+}
+
+// A stuck VM must stay in the list, because the controller concludes from it where a VM may run.
+Result<Inventory> LocalLibvirt::read_inventory(virConnectPtr connection) {
+  Inventory out;
+  out.autostart = pending_autostart(connection, prober_.settings().state_dir);
+  out.machine = read_machine(connection);
+  const auto domains = drivers::all_domains(connection, VIR_CONNECT_LIST_DOMAINS_ACTIVE);
+  if (!domains) return Error{Errc::unreachable, "listing the domains"};
+  Inspection inspection{prober_, connection};
+  UseFinder finder{prober_.settings()};
+  for (const auto& domain : *domains) {
+    const auto read = current_or_kept_definitions(domain.get());
+    if (!read.ok() && read.error().code == Errc::unreachable)
+      return Error{Errc::unreachable, "reading the definitions"};
+    if (!read.ok()) {
+      if (auto vm = name_and_size_of(domain.get())) out.vms.push_back(*std::move(vm));
+      out.is_complete = false;
+      continue;
+    }
+    const Definitions& definitions = read.value();
+    auto vm = inspection.summary(definitions);
+    if (!vm) continue;  // it has ended meanwhile
+    finder.look_at(vm->vm, definitions);
+    if (freezes_.was_frozen(domain.get()))
+      freezes_.ask(domain.get(), definitions.running, out.uses);
+    out.vms.push_back(*std::move(vm));
+  }
+  std::ranges::move(with_other_uses(connection, std::move(finder)), std::back_inserter(out.uses));
+  std::ranges::sort(out.vms, {}, &InventoryVm::vm);
+  std::erase_if(kept_, [&](const auto& kept) {
+    return !std::ranges::binary_search(out.vms, kept.first, {}, &InventoryVm::vm);
+  });
+  out.services = other_services(prober_.settings());
+  return out;
+}
+
+Result<Definitions> LocalLibvirt::current_or_kept_definitions(virDomainPtr domain) {
+  const actors::VmId vm = drivers::id_of(domain);
+  const unsigned domain_id = virDomainGetID(domain);
+  auto current = definition_calls_.run<Definitions>(vm, definitions_of);
+  if (current.ok()) kept_[vm] = {domain_id, current.value()};
+  if (current.ok() || current.error().code != Errc::busy) return current;
+  const auto kept = kept_.find(vm);
+  if (kept == kept_.end() || kept->second.domain_id != domain_id) return current;
+  return kept->second.definitions;
+}
+
+// A migration follows a probe, so a kept definition is not good enough here.
+Result<ProbeResult> LocalLibvirt::answer_probe(virConnectPtr connection, const Probe& probe) {
+  // After a restart of libvirtd, only a call shows that the connection is dead.
+  if (virConnectNumOfDomains(connection) < 0)
+    return Error{Errc::unreachable, "counting the domains"};
+  if (!probe.vm) return ProbeResult{.resources = prober_.answer(connection, probe)};
+  const drivers::Owned<virDomain> domain{
+      virDomainLookupByUUIDString(connection, probe.vm->text().c_str()), virDomainFree};
+  if (!domain) return ProbeResult{.unmovable = virGetLastErrorMessage()};
+  auto read = definition_calls_.run<Definitions>(*probe.vm, definitions_of);
+  if (!read.ok()) return Error{Errc::busy, read.error().detail};
+  Definitions definitions = std::move(read).value();
+  definitions.snapshots = external_snapshots_of(domain.get());
+  ProbeResult out = Inspection{prober_, connection}.all_of(definitions);
+  UseFinder finder{prober_.settings()};
+  finder.look_at(*probe.vm, definitions);
+  out.uses = finder.take();
+  freezes_.ask(domain.get(), definitions.running, out.uses);
+  return out;
 }
 
 void LocalLibvirt::start_unmanaged(bool last_try, Duration limit, Done<bool> done) {
@@ -202,7 +248,7 @@ void LocalLibvirt::start_unmanaged(bool last_try, Duration limit, Done<bool> don
 
 void LocalLibvirt::probe(const Probe& probe, const Done<ProbeResult>& done) {
   const Call<ProbeResult> call = [this, probe](virConnectPtr connection) {
-    return answer_probe(connection, prober_, freezes_, probe);
+    return answer_probe(connection, probe);
   };
   if (probes_.submit([this, call] { return answer(call); }, done)) return;
   loop_.post([done] { done(Error{Errc::busy, "too many probes are waiting"}); });
@@ -210,22 +256,23 @@ void LocalLibvirt::probe(const Probe& probe, const Done<ProbeResult>& done) {
 
 void LocalLibvirt::change_memory(const actors::agent::MemoryAction& action,
                                  const Done<reactor::Unit>& done) {
-  const Call<reactor::Unit> call = [action, host = host_](virConnectPtr connection) {
-    return agent::change_memory(connection, action, host);
+  const auto change = [action, host = host_](virDomainPtr domain) {
+    return agent::change_memory(domain, action, host);
   };
-  if (changes_.submit([this, call] { return answer(call); }, done)) return;
+  const auto call = [this, vm = action.vm, change] {
+    return change_calls_.run<reactor::Unit>(vm, change);
+  };
+  if (changes_.submit(call, done)) return;
   loop_.post([done] { done(Error{Errc::busy, "too many changes are waiting"}); });
 }
 
 void LocalLibvirt::measure(const actors::VmId& vm,
                            std::function<Result<actors::Kib>(virDomainPtr)> step,
                            const Done<actors::Kib>& done) {
-  const Call<actors::Kib> call = [vm, step = std::move(step)](virConnectPtr connection) {
-    const drivers::Owned<virDomain> domain{
-        virDomainLookupByUUIDString(connection, vm.text().c_str()), virDomainFree};
-    return domain ? step(domain.get()) : Error{Errc::refused, "it is not here"};
+  const auto call = [this, vm, step = std::move(step)] {
+    return figure_calls_.run<actors::Kib>(vm, step);
   };
-  if (measurements_.submit([this, call] { return answer(call); }, done)) return;
+  if (measurements_.submit(call, done)) return;
   loop_.post([done] { done(Error{Errc::busy, "too many measurements are waiting"}); });
 }
 
@@ -272,46 +319,11 @@ void LocalLibvirt::ask(Lane& lane, Duration limit, Call<T> call, Done<T> done) {
 
 template <class T>
 Result<T> LocalLibvirt::answer(const Call<T>& call) {
-  const auto connection = this->connection();
+  const auto connection = connection_.get();
   if (!connection.ok()) return connection.error();
   auto result = call(connection.value().get());
   if (result.ok() || result.error().code != Errc::unreachable) return result;
-  return failed(result.error().detail);
-}
-
-// Returns a new reference to the connection, and opens it if needed. So a call that hangs keeps its
-// connection when another call drops it.
-Result<LocalLibvirt::Connection> LocalLibvirt::connection() {
-  const std::lock_guard lock{mutex_};
-  if (!connection_) {
-    auto opened = open();
-    if (!opened.ok()) return opened;
-    connection_ = std::move(opened).value();
-  }
-  virConnectRef(connection_.get());
-  return Connection{connection_.get()};
-}
-
-Result<LocalLibvirt::Connection> LocalLibvirt::open() {
-  const auto now = std::chrono::steady_clock::now();
-  if (now < next_try_) return Error{Errc::unreachable, "libvirt at " + uri_ + " is down"};
-  Connection connection{virConnectOpen(uri_.c_str())};
-  if (!connection) {
-    next_try_ = now + pause_;
-    pause_ = std::min<std::chrono::milliseconds>(pause_ * 2, kMaxPause);
-    return Error{Errc::unreachable,
-                 "connecting to libvirt at " + uri_ + ": " + virGetLastErrorMessage()};
-  }
-  pause_ = kFirstPause;
-  return connection;
-}
-
-Error LocalLibvirt::failed(const std::string& tried) {
-  Error error{Errc::unreachable,
-              tried + " of libvirt at " + uri_ + ": " + virGetLastErrorMessage()};
-  const std::lock_guard lock{mutex_};
-  if (connection_ && virConnectIsAlive(connection_.get()) != 1) connection_.reset();
-  return error;
+  return connection_.failed(result.error().detail);
 }
 
 }  // namespace tools::agent

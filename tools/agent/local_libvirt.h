@@ -1,21 +1,15 @@
 // The agent's calls to the libvirt of its own host.
 //
 // Calls of libvirt block, so each runs on a thread and has a time limit. Each kind of call has its
-// own thread ("lane"). The bulk statistics can hang for 30 s after a broken postcopy (libvirt.md
-// §3), and other calls must not wait for that. While a call of a lane hangs, new calls of this lane
-// fail at once, so calls do not pile up.
-//
-// The first call opens the connection. After it broke, the next call connects again. If connecting
-// fails, calls fail at once during a pause (0.5 s, doubling up to 10 s). There are no keepalives:
-// they would need an event loop, and the connection is a unix socket.
+// own thread ("lane"). While a call of a lane hangs, new calls of this lane fail at once, so calls
+// do not pile up. Whatever needs the job lock of a VM goes through VmCalls, so that one stuck VM
+// does not block a lane.
 #pragma once
 
 #include <libvirt/libvirt.h>
 
-#include <chrono>
 #include <functional>
-#include <memory>
-#include <mutex>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -24,7 +18,9 @@
 #include "reactor/thread_pool.h"
 #include "tools/agent/inventory.h"
 #include "tools/agent/prober.h"
+#include "tools/agent/shared_connection.h"
 #include "tools/agent/uses.h"
+#include "tools/agent/vm_calls.h"
 
 namespace tools::agent {
 
@@ -34,6 +30,8 @@ struct Inventory {
   std::vector<actors::VmId> autostart;  ///< see pending_autostart()
   VmUses uses;
   std::vector<std::string> services;  ///< see other_services()
+  /// False: libvirt has not given the definition of a VM yet. Its entry has only name and size.
+  bool is_complete = true;
 };
 
 class LocalLibvirt {
@@ -48,7 +46,7 @@ class LocalLibvirt {
   // Each `done` runs exactly once, on the loop, never from inside the call. Errors: unreachable;
   // busy (no answer within `limit`, or an earlier call of this kind has not returned).
 
-  /// See read_domains() and read_guests().
+  /// See read_domains() and read_guest(). guests() leaves out the VMs that are gone or stuck.
   void domains(reactor::Duration limit, Done<DomainList> done);
   void guests(std::vector<actors::VmId> vms, reactor::Duration limit,
               Done<std::vector<GuestFigures>> done);
@@ -76,10 +74,10 @@ class LocalLibvirt {
   /// hangs, `done` waits for it.
   void probe(const actors::ports::Probe& probe, const Done<actors::ports::ProbeResult>& done);
 
-  /// See balloons.h. If libvirt hangs, `done` waits for it.
+  /// See balloons.h. If libvirt hangs, `done` waits for it. If only the VM does, it gets `busy`.
   void change_memory(const actors::agent::MemoryAction& action, const Done<reactor::Unit>& done);
 
-  /// Runs a step of a measurement on a thread. If libvirt hangs, `done` waits for it.
+  /// Runs a step of a measurement on a thread, with the same limits as change_memory().
   void measure(const actors::VmId& vm,
                std::function<reactor::Result<actors::Kib>(virDomainPtr)> step,
                const Done<actors::Kib>& done);
@@ -92,13 +90,14 @@ class LocalLibvirt {
     int answered = 0;  ///< number of the last call whose `done` has run
     reactor::ThreadPool pool;
   };
-  struct Close {
-    void operator()(virConnect* connection) const { virConnectClose(connection); }
+  /// A VM's last definitions, which stand in while libvirt cannot give them.
+  struct KeptDefinitions {
+    unsigned domain_id = 0;  ///< a VM gets a new one each time it starts or arrives
+    Definitions definitions{};
   };
-  using Connection = std::unique_ptr<virConnect, Close>;
 
   /// A blocking call to libvirt. If it fails as `unreachable`, its detail names only the action,
-  /// such as "listing the domains". failed() adds the URI and libvirt's message.
+  /// such as "listing the domains". answer() adds the URI and libvirt's message.
   template <class T>
   using Call = std::function<reactor::Result<T>(virConnectPtr)>;
 
@@ -108,19 +107,19 @@ class LocalLibvirt {
   // These run on the lanes' threads.
   template <class T>
   reactor::Result<T> answer(const Call<T>& call);
-  reactor::Result<Connection> connection();
-  reactor::Result<Connection> open();
-  reactor::Error failed(const std::string& tried);
+  reactor::Result<Inventory> read_inventory(virConnectPtr connection);
+  reactor::Result<Definitions> current_or_kept_definitions(virDomainPtr domain);
+  reactor::Result<actors::ports::ProbeResult> answer_probe(virConnectPtr connection,
+                                                           const actors::ports::Probe& probe);
 
   reactor::Loop& loop_;
-  const std::string uri_;
   const actors::HostId host_;
+  SharedConnection connection_;
+  /// Each kind has its own limit of late calls, so that reads cannot block an urgent pause.
+  VmCalls figure_calls_, definition_calls_, change_calls_;
   Prober prober_;
   Freezes freezes_{prober_};
-  std::mutex mutex_;
-  Connection connection_;  ///< mutex_ protects this and the next two members
-  std::chrono::steady_clock::time_point next_try_{};
-  std::chrono::milliseconds pause_;
+  std::map<actors::VmId, KeptDefinitions> kept_;  ///< only for the thread of `inventory_`
   Lane domains_, guests_, inventory_, residents_, waiting_, starts_;  ///< last: they use the others
   reactor::ThreadPool probes_, changes_, measurements_;
 };

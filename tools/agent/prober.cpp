@@ -1,5 +1,7 @@
 #include "tools/agent/prober.h"
 
+#include <libvirt/virterror.h>
+
 #include <algorithm>
 #include <thread>
 
@@ -37,6 +39,23 @@ Probed probe_any(const AgentSettings& settings, virConnectPtr libvirt, const Res
   return found(is_here(id) == false ? Condition::missing : Condition::ok);
 }
 
+// With libvirt's modular daemons, virtqemud passes the calls about networks, storage, secrets and
+// filters on to other daemons. It connects to each of them once for each client, and never again
+// (remoteOpenConn in remote_daemon_dispatch.c). So after such a daemon has restarted, these calls
+// fail for ever, although our connection is alive. Only a new connection helps.
+Probed probe_or_reconnect(const AgentSettings& settings, virConnectPtr libvirt,
+                          const Resource& resource) {
+  Probed first = probe_any(settings, libvirt, resource);
+  const bool has_lost_daemon =
+      first.status.condition == Condition::unavailable && virGetLastErrorDomain() == VIR_FROM_RPC;
+  if (!has_lost_daemon) return first;
+  const drivers::Owned<virConnect> fresh{virConnectOpen(settings.libvirt.c_str()), virConnectClose};
+  if (!fresh) return first;
+  Probed second = probe_any(settings, fresh.get(), resource);
+  second.needed_new_connection = true;
+  return second;
+}
+
 template <class Job>
 std::shared_future<Probed> on_own_thread(Job job) {
   std::promise<Probed> result;
@@ -71,6 +90,7 @@ std::vector<Probed> Prober::probe(virConnectPtr libvirt, const std::vector<Resou
   for (const Resource& resource : resources) {
     const Deadline deadline = end - (end - Deadline::clock::now()) / 2;
     Probed one = within(deadline, libvirt, resource, content);
+    if (one.needed_new_connection && on_stale_) on_stale_(libvirt);
     if (!one.version.empty() && content == Content::checksum)
       one.status = digest(deadline, one).status;
     if (is_backend(resource.kind)) one.status.backend = resource.id;
@@ -100,7 +120,7 @@ Probed Prober::within(Deadline deadline, virConnectPtr libvirt, const Resource& 
   const auto job = on_own_thread([settings = settings_,
                                   own = drivers::Owned<virConnect>{libvirt, virConnectClose},
                                   resource, content] {
-    Probed out = probe_any(settings, own.get(), resource);
+    Probed out = probe_or_reconnect(settings, own.get(), resource);
     if (content == Content::backing_files && out.file)
       out.status.backing_files = backing_files_of(settings, out.file->path);
     return out;

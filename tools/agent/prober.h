@@ -22,7 +22,11 @@ std::shared_future<Probed> probe_on_own_thread(std::function<Probed()> job);
 
 class Prober {
  public:
-  explicit Prober(AgentSettings settings) : settings_(std::move(settings)) {}
+  /// Gets a connection that should be replaced, on the thread that has called probe().
+  using OnStale = std::function<void(virConnectPtr)>;
+
+  explicit Prober(AgentSettings settings, OnStale on_stale = {})
+      : settings_(std::move(settings)), on_stale_(std::move(on_stale)) {}
 
   const AgentSettings& settings() const { return settings_; }
 
@@ -48,6 +52,7 @@ class Prober {
   bool is_blocked(const std::string& group);
 
   const AgentSettings settings_;
+  const OnStale on_stale_;
   std::mutex mutex_;
   Jobs late_;     ///< by folder or pool; under mutex_
   Jobs digests_;  ///< by version of a file, because reading a large one takes long; under mutex_

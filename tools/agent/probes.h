@@ -27,7 +27,8 @@ struct Probed {
   /// Set for a read-only local file, whose identity must come from digest_of(). It changes whenever
   /// the file does.
   std::string version{};
-  reactor::Duration installed{};  ///< for firmware: when its newest file came, since 1970
+  bool needed_new_connection = false;  ///< the given one has lost one of libvirt's daemons
+  reactor::Duration installed{};       ///< for firmware: when its newest file came, since 1970
 };
 
 inline Probed found(Condition condition, std::string detail = {}) {

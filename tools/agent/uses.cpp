@@ -51,6 +51,13 @@ bool is_installing(const Definitions& vm) {
          texts_at(vm.running, kBoots) != texts_at(vm.next_start, kBoots);
 }
 
+// True if the guest's agent has answered with an error. libvirt has a code of its own for that from
+// 11.2, which older headers lack (qemuAgentCheckError).
+bool is_refusal_of_guest(int error_code) {
+  constexpr int kAgentCommandFailed = 113;
+  return error_code == VIR_ERR_INTERNAL_ERROR || error_code == kAgentCommandFailed;
+}
+
 // A frozen guest refuses most commands. The direct question comes second, because libvirt marks the
 // domain as tainted for it. `read_only` means frozen.
 // A guest may never answer, and libvirt allows a client only five open calls. So we connect anew.
@@ -62,8 +69,7 @@ Probed probe_guest(const std::string& uri, const actors::VmId& vm) {
   long long seconds = 0;
   unsigned nanoseconds = 0;
   if (virDomainGetTime(domain.get(), &seconds, &nanoseconds, 0) == 0) return found(Condition::ok);
-  if (std::string_view{virGetLastErrorMessage()}.find("disabled") == std::string_view::npos)
-    return found(Condition::timeout);
+  if (!is_refusal_of_guest(virGetLastErrorCode())) return found(Condition::timeout);
   const auto status = drivers::take_text(virDomainQemuAgentCommand(
       domain.get(), R"({"execute":"guest-fsfreeze-status"})", kTimeoutS, 0));
   return found(status && status->find("frozen") != std::string::npos ? Condition::read_only
