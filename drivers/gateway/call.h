@@ -49,6 +49,8 @@ class Call {
   Domain domain() const;
   Reply read_vm(Message call);
   Reply read_stats();
+  Message stats_call(const std::vector<const PoolVm*>& vms, std::uint32_t groups,
+                     std::uint32_t flags);
   Reply change_vm();
   reactor::Result<Claim> claim_for_vm();
   reactor::Result<Claim> claim_for_definition();

@@ -268,6 +268,8 @@ std::optional<Message> Directory::read(const Message& call, const PoolVm& vm) {
 Message Directory::join_stats(const std::vector<PoolVm>& vms,
                               const std::map<HostId, Message>& replies, bool with_state) {
   constexpr std::size_t kMaxBytesOfVm = 256 << 10;
+  // A client closes its connection at a longer one (VIR_NET_MESSAGE_PAYLOAD_MAX, virnetprotocol.x).
+  constexpr std::size_t kMaxPayloadBytes = 33'554'408;
   std::map<VmId, Figures> figures;
   std::set<VmId> has_state;
   for (const auto& [host, reply] : replies) {
@@ -291,7 +293,12 @@ Message Directory::join_stats(const std::vector<PoolVm>& vms,
     }
     out.raw(figures[vm.id].bytes);
   }
-  return out.reply();
+  Message joined = out.reply();
+  if (joined.body.size() <= kMaxPayloadBytes) return joined;
+  return failure(VIR_ERR_OPERATION_FAILED,
+                 "the statistics of " + std::to_string(vms.size()) +
+                     " VMs exceed libvirt's limit of 32 MiB for one answer; name fewer VMs, or ask "
+                     "for fewer groups, as in `virsh domstats --cpu-total`");
 }
 
 }  // namespace drivers::gateway

@@ -30,6 +30,8 @@ struct Shared {
       volumes{};  ///< where a client last found or made it; by path, and by POOL/NAME
   /// The last answers about hosts, networks and storage, by call. They serve while all hosts sleep.
   std::map<std::string, Message> last_answers{};
+  /// Until then, a host is asked for statistics without waiting for its busy VMs.
+  std::map<HostId, reactor::Instant> has_stuck_vm_until{};
   std::size_t reserved_bytes = 0;  ///< of kLargeMessagesBytes
 };
 

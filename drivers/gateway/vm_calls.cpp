@@ -20,6 +20,7 @@ using reactor::kNextPoll;
 namespace {
 
 constexpr reactor::Duration kStatsTimeout{5'000}, kRefreshTimeout{5'000};
+constexpr reactor::Duration kStatsAreLate{2'000}, kStuckVmIsAssumed{60'000};
 constexpr reactor::Duration kMigrationEnds{3'600'000};
 
 VmId random_uuid() {
@@ -96,7 +97,24 @@ Call::Reply Call::read_vm(Message call) {
                     "the VM's migration does not end; see nemuri status");
 }
 
-// A host that fails or hangs costs only the figures of its VMs.
+// Builds the call for the statistics of some VMs, which have one host. libvirt waits for each VM
+// whose job lock is held, unless the call has the flag NOWAIT. With that flag, it leaves out what
+// only this VM's QEMU knows. A healthy VM's lock is often held for a moment, so we set the flag
+// only for a host that has a migration, or whose answer was late.
+Message Call::stats_call(const std::vector<const PoolVm*>& vms, std::uint32_t groups,
+                         std::uint32_t flags) {
+  Encoder call;
+  call.number(vms.size());
+  for (const PoolVm* vm : vms)
+    call.domain(shared_.directory.domain_of(*vm));
+  const bool has_stuck_vm = now() < shared_.has_stuck_vm_until[vms.front()->host];
+  if (has_stuck_vm || std::ranges::any_of(vms, &PoolVm::migrates))
+    flags |= VIR_CONNECT_GET_ALL_DOMAINS_STATS_NOWAIT;
+  return call.number(groups).number(flags).call(request_.procedure);
+}
+
+// A host that fails or hangs costs only the figures of its VMs. A host that is late is asked again,
+// because one stuck VM may hold up its answer.
 Call::Reply Call::read_stats() {
   constexpr std::uint32_t kFilters = 0xff;
   Decoder in{request_.body};
@@ -110,25 +128,30 @@ Call::Reply Call::read_stats() {
   for (const PoolVm& vm : vms)
     by_host[vm.host].push_back(&vm);
   std::list<Exchange> asked;
+  std::set<HostId> awaited;
   for (const auto& [host, its] : by_host) {
-    Encoder call;
-    call.number(its.size());
-    for (const PoolVm* vm : its)
-      call.domain(shared_.directory.domain_of(*vm));
-    const std::uint32_t no_wait = std::ranges::any_of(its, &PoolVm::migrates)
-                                      ? std::uint32_t{VIR_CONNECT_GET_ALL_DOMAINS_STATS_NOWAIT}
-                                      : 0;
-    asked.emplace_back(
-        peer_.link_to(host),
-        call.number(groups).number((flags & ~kFilters) | no_wait).call(request_.procedure));
+    asked.emplace_back(peer_.link_to(host), stats_call(its, groups, flags & ~kFilters));
+    awaited.insert(host);
   }
-  for (const auto end = now() + kStatsTimeout;
-       !std::ranges::all_of(asked, &Exchange::is_ready) && now() < end;)
-    co_await kNextPoll;
   std::map<HostId, Message> replies;
-  for (Exchange& one : asked)
-    if (auto reply = one.take(); reply.ok() && reply.value().ok())
-      replies[one.link().host()] = std::move(reply).value();
+  const reactor::Instant began = now();
+  for (bool asked_again = false;;) {
+    for (Exchange& one : asked) {
+      if (!one.is_ready() || awaited.erase(one.link().host()) == 0) continue;
+      if (auto reply = one.take(); reply.ok() && reply.value().ok())
+        replies[one.link().host()] = std::move(reply).value();
+    }
+    if (awaited.empty() || now() >= began + kStatsTimeout) break;
+    if (!asked_again && now() >= began + kStatsAreLate) {
+      asked_again = true;
+      for (const HostId& host : awaited) {
+        shared_.has_stuck_vm_until[host] = now() + kStuckVmIsAssumed;
+        asked.emplace_back(peer_.link_to(host),
+                           stats_call(by_host.at(host), groups, flags & ~kFilters));
+      }
+    }
+    co_await kNextPoll;
+  }
   co_return shared_.directory.join_stats(vms, replies,
                                          groups == 0 || (groups & VIR_DOMAIN_STATS_STATE) != 0);
 }

@@ -175,6 +175,47 @@ TEST_CASE_FIXTURE(Socket, "gateway: a host cannot report figures of another host
   CHECK(body.find("forged") == std::string::npos);
 }
 
+TEST_CASE_FIXTURE(Socket, "gateway: a stuck VM does not cost the figures of its host's other VMs") {
+  const auto waits_for_vms = [](const Message& asked) {
+    const std::uint32_t flags =
+        Decoder{std::string_view{asked.body}.substr(asked.body.size() - 4)}.number();
+    return (flags & VIR_CONNECT_GET_ALL_DOMAINS_STATS_NOWAIT) == 0;
+  };
+  const Message all_stats = Encoder{}.number(0).number(0).number(0).call(kAllStats);
+  CHECK(waits_for_vms(reaches_host(all_stats)));
+  std::optional<Message> again;
+  for (const auto end = loop.now() + std::chrono::seconds{20}; !again && loop.now() < end;
+       again = host.read()) {
+    uv_sleep(10);
+    run();
+  }
+  CHECK_FALSE(waits_for_vms(again.value()));
+  const std::string record =
+      about(0).number(1).text("cpu.time").number(VIR_TYPED_PARAM_INT).number(7).take();
+  answer(again.value(), Encoder{}.number(1).raw(record).take());
+  CHECK(client.read().value().body.find("cpu.time") != std::string::npos);
+  REQUIRE_FALSE(call(all_stats));
+  CHECK_FALSE(waits_for_vms(host.read().value()));
+}
+
+TEST_CASE("gateway: statistics above libvirt's limit for a message give an error with advice") {
+  FakeBroker broker;
+  Directory directory{broker};
+  const auto stats_of = [&](std::uint64_t vms) {
+    broker.all.clear();
+    Encoder reply;
+    reply.number(vms);
+    for (std::uint64_t vm = 1; vm <= vms; ++vm) {
+      broker.all.push_back({{0, vm}, "a", {"h1"}, true});
+      reply.domain({"a", {0, vm}}).number(1).text("long").number(VIR_TYPED_PARAM_STRING);
+      reply.text(std::string(250'000, 'x'));
+    }
+    return directory.join_stats(broker.all, {{HostId{"h1"}, reply.reply()}}, false);
+  };
+  CHECK(stats_of(134).ok());
+  CHECK(fault_in(stats_of(135)).text.find("name fewer VMs") != std::string::npos);
+}
+
 TEST_CASE_FIXTURE(Socket, "gateway: a kept definition shows its password only on request") {
   CHECK(call(about(1).number(0).call(proc::get_xml)).value().body.find("secret") ==
         std::string::npos);
