@@ -18,6 +18,8 @@ struct DefinitionSummary {
   std::string disks_digest{};  ///< of all paths
   VmRequirements needs{};
   std::int32_t vcpus = 1;
+  /// The paths of its UEFI variables and TPM state. Only a live migration takes them along.
+  std::vector<std::string> state_files{};
 };
 
 struct KeptDefinition {

@@ -2,7 +2,29 @@
 
 #include <algorithm>
 
+#include "actors/base/text.h"
+
 namespace actors::repair {
+
+namespace {
+
+// Says what the operator must do before a VM with a tie can have another host. rsync keeps the
+// owners, and skips a file that both hosts share. Without --no-implied-dirs, it would replace a
+// link to a folder on the target by a folder (rsync(1), --relative).
+std::string how_to_untie(const DefinitionSummary& definition, const HostId& from, bool is_dead) {
+  if (definition.state_files.empty()) return "Once another host has all that it needs,";
+  std::string files;
+  for (const std::string& file : definition.state_files)
+    files += " " + shell_word(file);
+  if (is_dead)
+    return "Restore" + files + " from your backup on a HOST that has its disks and devices. Then";
+  return fmt::format(
+      "Choose an awake HOST that has its disks and devices, and type on {}: `rsync -aR "
+      "--no-implied-dirs{} HOST:/`. Then",
+      from.text, files);
+}
+
+}  // namespace
 
 const Copy* find_on(const Copies& copies, const std::optional<HostId>& host) {
   const auto found = std::ranges::find_if(copies, [&](auto* copy) { return copy->host == host; });
@@ -135,9 +157,10 @@ std::optional<Verdict> Planner::why_not_new(const Copy* best,
     return refuse("has saved memory on {}, which cannot move. Start it there first.", from.text);
   if (!definition->tie.empty() && to != from && !options_.on)
     return refuse(
-        "is not moved from {0}, because it {1}. nemuri copies no files. Once another "
-        "host has all that it needs, type `nemuri recover {2} --on HOST`.",
-        from.text, definition->tie, vm_.name);
+        "is not moved from {}, because it {}. nemuri copies no files. {} type `nemuri recover {} "
+        "--on HOST`.",
+        from.text, definition->tie, how_to_untie(*definition, from, !best && vm_.kept_from_dead),
+        vm_.name);
   if (to) return std::nullopt;
   return refuse(
       "fits on no host. Stop another VM, end a maintenance, or type `nemuri recover {} --on HOST`.",

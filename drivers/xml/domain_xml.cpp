@@ -12,6 +12,7 @@
 #include "drivers/xml/amounts.h"
 #include "drivers/xml/binding_xml.h"
 #include "drivers/xml/cpu_xml.h"
+#include "drivers/xml/domain_resources.h"
 #include "drivers/xml/labels_xml.h"
 #include "drivers/xml/node_text.h"
 
@@ -268,6 +269,16 @@ std::string tie_of(std::string_view xml, const actors::ports::VmRequirements& ne
   return {};
 }
 
+// Older libvirt has the path of the UEFI variables as text, and newer libvirt also as <source>.
+std::vector<std::string> state_files_of(std::string_view xml, const xml_node& domain) {
+  const xml_node nvram = domain.child("os").child("nvram");
+  std::vector<std::string> out{nvram.child_value(), nvram.child("source").attribute("file").value(),
+                               read_tpm_state(xml).value_or("")};
+  std::erase_if(out, [](const std::string& path) { return !path.starts_with('/'); });
+  actors::clean_texts(out);
+  return out;
+}
+
 std::optional<actors::VmId> uuid_of(const xml_node& domain) {
   return actors::VmId::parse(lower_case(domain.child_value("uuid")));
 }
@@ -354,7 +365,7 @@ std::optional<actors::ports::DefinitionSummary> summary_of(std::string_view xml)
     disks += (disks.empty() ? "" : " ") + actors::shell_word(source.attribute().value());
   return {{disks.empty() ? "none" : actors::clean(disks, 4'000),
            actors::clean(tie_of(xml, facts->requirements)), digest_of(disks), facts->requirements,
-           facts->vcpus}};
+           facts->vcpus, state_files_of(xml, document.child("domain"))}};
 }
 
 }  // namespace drivers::xml

@@ -122,6 +122,13 @@ TEST_CASE("definitions: the summary names the disks, and what stays on the host"
   CHECK(plain.tie == "");
   CHECK(of("<os><nvram>/var/lib/x</nvram></os>").tie.starts_with("has UEFI"));
   CHECK(of("<devices><tpm><backend type='emulator'/></tpm></devices>").tie.starts_with("has TPM"));
+  CHECK(plain.state_files.empty());
+  CHECK(of("<os><nvram type='file'><source file='/var/lib/x'/></nvram></os><devices><tpm>"
+           "<backend type='emulator'/></tpm></devices>")
+            .state_files ==
+        std::vector<std::string>{"/var/lib/x", "/var/lib/libvirt/swtpm/" + plain.needs.vm.text()});
+  CHECK(of("<os><nvram>/var/lib/x</nvram></os>").state_files ==
+        std::vector<std::string>{"/var/lib/x"});
   CHECK(of("<metadata><n:labels xmlns:n='urn:nemuri'>manage=no</n:labels></metadata>")
             .tie.starts_with("has the label"));
 }

@@ -251,6 +251,27 @@ TEST_CASE("recover: the VMs of a dead host") {
   });
 }
 
+TEST_CASE("recover: a VM with UEFI and a TPM leaves its host by the advice that it gets") {
+  const DefinitionSummary tied{
+      .disks = "a", .tie = "has TPM state", .state_files = {"/nvram/my vm.fd", "/swtpm/1"}};
+  Copy off = kOff;
+  off.definition = tied;
+  const Edit dead = [&](VmFacts& vm) {
+    of_dead_host(true)(vm);
+    vm.kept = tied;
+  };
+  check({
+      {"its host is emptied",
+       {off},
+       "no: type on h1: `rsync -aR --no-implied-dirs '/nvram/my vm.fd' /swtpm/1 HOST:/`. Then type "
+       "`nemuri recover web --on HOST`.",
+       {},
+       kLeavesH1},
+      {"the files are copied", {off}, "define h3<h1, undefine h1", {.on = HostId{"h3"}}},
+      {"its host is dead", {}, "no: Restore '/nvram/my vm.fd' /swtpm/1 from your backup", {}, dead},
+  });
+}
+
 TEST_CASE("recover: a copy that could not be described may be transient, so no definition goes") {
   Copy undescribed = on("h2", running);
   undescribed.definition.reset();

@@ -104,8 +104,9 @@ std::optional<std::string> why_host_must_stay(const api::Status& status, const s
   for (const api::InactiveVmStatus& vm : status.shut_off)
     if (state == awake && vm.host == id)
       return fmt::format(
-          "{0} defines VMs that are shut off; to move them, type: nemuri maintenance {0} && nemuri "
-          "recover {0}",
+          "{0} defines VMs that are shut off; to move them, type `nemuri maintenance {0} && nemuri "
+          "recover {0}`. A VM with UEFI or a TPM stays until you have copied its files, and "
+          "recover prints the commands for that",
           name);
   return std::nullopt;
 }
