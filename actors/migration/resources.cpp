@@ -155,8 +155,17 @@ ResourceStatus status_in(const ports::ProbeResult& result, const Resource& resou
   return found == result.resources.end() ? ResourceStatus{resource, Condition::timeout} : *found;
 }
 
+// An NFS server that mounts itself has an identity for each of its addresses. If both hosts do
+// that, each has its own data, even if they have an address in common.
+bool have_one_identity(const ResourceStatus& here, const ResourceStatus& there) {
+  if (here.served_as && there.served_as) return false;
+  if (here.served_as) return std::ranges::count(*here.served_as, there.identity) > 0;
+  if (there.served_as) return std::ranges::count(*there.served_as, here.identity) > 0;
+  return here.identity == there.identity;
+}
+
 bool is_same(const ResourceStatus& here, const ResourceStatus& there) {
-  return here.identity == there.identity ||
+  return have_one_identity(here, there) ||
          (here.aliases && there.aliases &&
           std::ranges::find_first_of(*here.aliases, *there.aliases) != here.aliases->end());
 }

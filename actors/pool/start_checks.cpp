@@ -35,15 +35,26 @@ std::vector<const Host*> unseen_hosts(const Pool& pool) {
   return out;
 }
 
-// True if nemuri assumes that the VM is not on this host, although it cannot ask the host.
-bool is_skipped(const Host& host, const VmId& vm, StartKind kind = StartKind::start) {
+// True if a VM's disks may be on storage whose locks do not stop a second copy on another host.
+bool lacks_disk_locks(const Pool& pool) {
+  return std::ranges::any_of(pool.hosts, [](const auto& named) {
+    const auto& info = named.second.actor.info();
+    return info && info->facts && info->facts->lockless_mounts;
+  });
+}
+
+// True if nemuri assumes that the VM is not on this host, although it cannot ask the host. For an
+// autostart, nobody has vouched for that. If the assumption is wrong, only QEMU's locks stop the
+// second copy, so an autostart skips a silent host only where these locks work.
+bool is_skipped(const Pool& pool, const Host& host, const VmId& vm,
+                StartKind kind = StartKind::start) {
   const HostState state = host.actor.state();
   const bool away =
       state == HostState::unreachable || (state != HostState::awake && !host.actor.connected());
-  const bool left_off = host.actor.in_maintenance() || state == HostState::switched_off;
-  const bool unlikely =
-      kind == StartKind::autostart || (kind == StartKind::create && host.actor.info());
-  return away && (left_off || unlikely) && !lists(host, vm);
+  if (!away || lists(host, vm)) return false;
+  if (host.actor.in_maintenance() || state == HostState::switched_off) return true;
+  if (kind == StartKind::autostart) return !lacks_disk_locks(pool);
+  return kind == StartKind::create && host.actor.info();
 }
 
 std::optional<HostId> find_host(const Pool& pool, const VmId& id, StartKind kind,
@@ -51,7 +62,7 @@ std::optional<HostId> find_host(const Pool& pool, const VmId& id, StartKind kind
   const VmEntry& vm = pool.inventory.at(id);
   if (vm.runs()) return vm.home;
   const auto counts = [&](const HostId& host) {
-    return !is_skipped(pool.hosts.at(host), id, kind);
+    return !is_skipped(pool, pool.hosts.at(host), id, kind);
   };
   for (const auto& [host, copy] : vm.copies)
     if (!is_gone(copy.state) && counts(host)) return host;
@@ -187,7 +198,7 @@ std::optional<HostId> may_run_on(const Pool& pool, const VmId& vm, StartKind kin
 bool may_hide(const Pool& pool, const Host& host, const VmId& vm) {
   if (host.actor.connected()) return false;
   const bool has_copy = !is_gone(pool.inventory.at(vm).on(host.name()).state);
-  return has_copy || (may_run_unseen(host, vm) && !is_skipped(host, vm));
+  return has_copy || (may_run_unseen(host, vm) && !is_skipped(pool, host, vm));
 }
 
 std::string type_recover(const std::string& name, const VmId& vm) {

@@ -220,6 +220,27 @@ struct Witness {
 };
 inline constexpr reactor::Duration kWitnessTimeout{4'000};
 
+/// The settings that decide how much power the CPUs of an idle host use. The names are those of
+/// Linux (Documentation/admin-guide/pm). An empty text means that the host has no such setting.
+struct CpuPower {
+  std::string frequency_driver{};    ///< of cpufreq, such as "intel_pstate"
+  std::string governor{};            ///< of cpufreq
+  std::string energy_preference{};   ///< the hint for a CPU that chooses its own frequency
+  bool has_fixed_frequency = false;  ///< the lowest allowed frequency was raised to the highest
+  /// The idle states that save much more than C1: how many Linux knows, and how many it may use.
+  std::int64_t deep_states = 0, enabled_deep_states = 0;
+  std::string idle_option{};    ///< options of the kernel that limit idle states: "idle=poll"
+  std::string tuned_profile{};  ///< only while tuned runs; several are separated by spaces
+  friend bool operator==(const CpuPower&, const CpuPower&) = default;
+  static void fields(auto& archive, auto& self) {
+    archive("frequency_driver", self.frequency_driver)("governor", self.governor);
+    archive("energy_preference", self.energy_preference);
+    archive("has_fixed_frequency", self.has_fixed_frequency)("deep_states", self.deep_states);
+    archive("enabled_deep_states", self.enabled_deep_states)("idle_option", self.idle_option);
+    archive("tuned_profile", self.tuned_profile);
+  }
+};
+
 /// What only the host's agent can see.
 struct HostFacts {
   std::int64_t version = 2;  ///< from version 2, the agent answers probes
@@ -254,6 +275,12 @@ struct HostFacts {
   std::optional<std::string> cpu_kind{};
   /// `lock_manager` in qemu.conf: "lockd" or "sanlock". None: libvirt itself locks no disks.
   std::optional<std::string> lock_manager{};
+  /// Writable shared mounts on which other hosts may not see QEMU's locks, such as those of NFSv3.
+  /// None: the host has no such mount.
+  std::optional<std::vector<std::string>> lockless_mounts{};
+  static constexpr std::size_t kMaxLocklessMounts = 16;
+  /// None: the host is a VM, or has no x86 CPU.
+  std::optional<CpuPower> cpu_power{};
   std::optional<std::vector<Witness>> witnesses{};
   /// Shared mounts that the agent has seen, and that are gone or do not work, each with the cause.
   std::optional<std::map<std::string, std::string>> lost_mounts{};
@@ -268,6 +295,7 @@ struct HostFacts {
     archive("memory_layout", self.memory_layout)("cpu_kind", self.cpu_kind);
     archive("migration_tls", self.migration_tls)("addresses", self.addresses);
     archive("access_list", self.access_list)("lock_manager", self.lock_manager);
+    archive("lockless_mounts", self.lockless_mounts)("cpu_power", self.cpu_power);
     archive("witnesses", self.witnesses)("lost_mounts", self.lost_mounts);
   }
   friend bool operator==(const HostFacts&, const HostFacts&) = default;

@@ -108,12 +108,17 @@ struct ResourceStatus {
   std::string backend{};
   /// Further identities. Hosts that reach one storage in different ways have one of them in common.
   std::optional<std::vector<std::string>> aliases{};
+  /// Only on an NFS server that mounts itself: the identities that its clients may report, one for
+  /// each of its addresses. They are no aliases, because two servers can have an address in common,
+  /// such as that of libvirt's NAT bridge.
+  std::optional<std::vector<std::string>> served_as{};
   std::optional<std::vector<std::string>> backing_files{};  ///< paths; only if the Probe asks
   friend bool operator==(const ResourceStatus&, const ResourceStatus&) = default;
   static void fields(auto& archive, auto& self) {
     Resource::fields(archive, self.resource);
     archive("condition", self.condition)("detail", self.detail)("identity", self.identity);
     archive("backend", self.backend)("aliases", self.aliases)("backing_files", self.backing_files);
+    archive("served_as", self.served_as);
   }
 };
 

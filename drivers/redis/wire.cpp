@@ -70,6 +70,14 @@ bool good(const HostFacts& facts) {
   if (const auto& all = facts.lost_mounts;
       all && (all->size() > HostFacts::kMaxLostMounts || !std::ranges::all_of(*all, is_mount)))
     return false;
+  if (const auto& all = facts.lockless_mounts;
+      all && (all->size() > HostFacts::kMaxLocklessMounts || !std::ranges::all_of(*all, is_text)))
+    return false;
+  if (const auto& cpu = facts.cpu_power;
+      cpu && !(is_text(cpu->frequency_driver) && is_text(cpu->governor) &&
+               is_text(cpu->energy_preference) && is_text(cpu->idle_option) &&
+               is_text(cpu->tuned_profile)))
+    return false;
   return facts.version >= 1 && is_text(facts.qemu_user) &&
          std::ranges::all_of(facts.duties, is_text) &&
          std::ranges::all_of(

@@ -72,6 +72,22 @@ TEST_CASE("autostart: a host that does not return delays the others by five minu
   CHECK(world.place("a") == "wh1");
 }
 
+TEST_CASE(
+    "autostart: without working disk locks, it waits until the operator vouches for a silent "
+    "host") {
+  World world = with_flags();
+  world.host("wh1").lockless_mounts = std::vector<std::string>{"/srv/vms"};
+  cut_power(world);
+  world.mend("wh1", FaultKind::host_crash);
+  world.run(20min);
+  CHECK(world.acts(DomainAct::start) == 0);
+  CHECK(has_alert(world));
+  for (const char* host : {"wh2", "s1"})
+    world.give(input::MaintenanceAsked{{host}, true});
+  world.run(11min);
+  CHECK(world.place("a") == "wh1");
+}
+
 TEST_CASE("autostart: a VM that somebody has started elsewhere gets no second copy") {
   World world = with_flags();
   world.fail("wh1", FaultKind::host_crash);

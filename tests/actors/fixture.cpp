@@ -99,6 +99,7 @@ struct World::Run final : drivers::sim::AgentOutlet {
   }
   void write(HostInfo info) override {
     info.facts->duties = hosts[info.host].duties;
+    info.facts->lockless_mounts = hosts[info.host].lockless_mounts;
     for (auto& one : info.vms) {
       one.unmovable = vms[one.vm].unmovable;
       one.attachments.disks = vms[one.vm].disks;

@@ -17,6 +17,7 @@ struct HostQuirks {
   std::optional<actors::ports::RefusalKind> refuses;  ///< to sleep
   std::string says = "it says no";                    ///< with a refusal
   std::vector<std::string> duties;
+  std::optional<std::vector<std::string>> lockless_mounts;
   actors::Kib programs;                     ///< memory that other programs use
   std::vector<std::string> machines{"pc"};  ///< that its QEMU knows
   std::int64_t libvirt_version = 9'000'000;

@@ -5,6 +5,7 @@
 
 #include "tests/agent/fake_kernel.h"
 #include "tools/agent/mount_watch.h"
+#include "tools/agent/mounts.h"
 #include "tools/agent/witnesses.h"
 
 namespace network_storage_test {
@@ -70,6 +71,18 @@ TEST_CASE_FIXTURE(Proc, "mount watch: a shared mount is lost while it is gone, o
   CHECK(comes_to(watch, {}));
   remove("1/root/srv/vms");
   CHECK(comes_to(watch, {{"/srv/vms", "No such file or directory"}}));
+}
+
+TEST_CASE_FIXTURE(Proc, "lockless mounts: NFSv3 and local locks count, unless they are read-only") {
+  mount(
+      "40 21 0:40 / /v4 rw - nfs4 nas:/a rw,vers=4.2,local_lock=none\n"
+      "41 21 0:41 / /v3 rw - nfs nas:/b rw,vers=3,local_lock=none\n"
+      "42 21 0:42 / /iso ro - nfs nas:/c ro,vers=3,local_lock=none\n"
+      "43 21 0:43 / /local rw - nfs4 nas:/d rw,vers=4.2,local_lock=all\n"
+      "44 21 0:44 / /smb rw - cifs //nas/e rw,vers=3.1.1\n"
+      "45 21 0:45 / /nobrl rw - cifs //nas/f rw,vers=3.1.1,nobrl\n");
+  CHECK(tools::agent::lockless_mounts(settings()) ==
+        std::vector<std::string>{"/v3", "/local", "/nobrl"});
 }
 
 }  // namespace network_storage_test

@@ -192,6 +192,50 @@ TEST_CASE_FIXTURE(WrittenPair, "resources: a replica with the same name and inod
   CHECK(verdict(vm, here).find("not the same") != std::string::npos);
 }
 
+// The two images have different inodes here, so only the server's address can show the match.
+TEST_CASE_FIXTURE(WrittenPair,
+                  "resources: an NFS server that mounts itself has its clients' disk") {
+  const std::string vm = sample("storage-not-mounted");
+  const auto images = drivers::xml::read_images(vm);
+  const auto status_on = [&](const WrittenHost& host, Text address) {
+    AgentSettings settings = host.settings();
+    settings.address = address;
+    return Prober{settings}.answer(host.libvirt.get(), {.id = {}, .resources = images}).at(0);
+  };
+  const auto can_move = [&](const ResourceStatus& here, const ResourceStatus& there) {
+    const actors::ports::ProbeResult source{.resources = {here}}, target{.resources = {there}};
+    const auto requirements = drivers::xml::read_domain(vm).value().requirements;
+    return actors::preflight::examine(
+               {.vm = requirements,
+                .source = {.host = {"h1"}, .silent_port = {}, .probe = &source},
+                .target = {.host = {"h2"}, .silent_port = {}, .probe = &target},
+                .allowed = allowed})
+        .empty();
+  };
+  constexpr const char* kItself = "nfs h1:/srv/vms rw,vers=3,addr=127.0.1.1";
+  h1.mount(kItself);
+  h1.put("etab", "/srv/vms\t192.0.2.0/24(rw,sync)\n");
+  h2.mount("nfs h1:/srv/vms rw,vers=3,addr=192.0.2.1");
+  ResourceStatus server = status_on(h1, "192.0.2.1");
+  const ResourceStatus client = status_on(h2, "192.0.2.2");
+  CHECK(server.identity == client.identity);  // the hook compares these
+  CHECK(can_move(server, client));
+  CHECK(can_move(client, server));
+
+  h2.mount("nfs h1:/srv/vms rw,vers=3,addr=198.51.100.1");
+  const ResourceStatus by_storage_network = status_on(h2, "192.0.2.2");
+  CHECK_FALSE(can_move(server, by_storage_network));
+  server.served_as.value().push_back(by_storage_network.identity);  // if h1 had that address
+  CHECK(can_move(server, by_storage_network));
+
+  h2.mount(kItself);
+  h2.put("etab", "/srv/vms\t192.0.2.0/24(rw,sync)\n");
+  CHECK_FALSE(can_move(server, status_on(h2, "192.0.2.2")));  // each has its own folder
+  for (const WrittenHost* host : {&h1, &h2})
+    host->put("etab", "");
+  CHECK(can_move(status_on(h1, "192.0.2.1"), status_on(h2, "192.0.2.2")));  // both have a tunnel
+}
+
 TEST_CASE_FIXTURE(WrittenPair, "resources: an NFS server that uses its own folder gets advice") {
   const std::string vm = sample("storage-not-mounted");
   share_image(kNfs);

@@ -7,9 +7,11 @@
 #include "drivers/os/log.h"
 #include "drivers/redis/wire.h"
 #include "tools/agent/autostart.h"
+#include "tools/agent/cpu_power.h"
 #include "tools/agent/host_facts.h"
 #include "tools/agent/incoming.h"
 #include "tools/agent/membership.h"
+#include "tools/agent/mounts.h"
 
 namespace tools::agent {
 
@@ -112,7 +114,7 @@ void Agent::have_inventory(const Result<Inventory>& inventory) {
   }
   auto vms = inventory.value().vms;
   actors::clean_texts(vms);  // readers refuse control characters
-  const bool other_vms = watch_.put(std::move(vms));
+  const bool other_vms = watch_.put(std::move(vms), inventory.value().is_complete);
   machine_ = inventory.value().machine;
   services_ = inventory.value().services;
   const auto& pending = inventory.value().autostart;
@@ -143,6 +145,9 @@ actors::ports::HostFacts Agent::facts() const {
   facts.machine = machine_;
   facts.services = services_;
   if (!lost_mounts_.empty()) facts.lost_mounts = lost_mounts_;
+  if (auto mounts = lockless_mounts(settings_); !mounts.empty())
+    facts.lockless_mounts = std::move(mounts);
+  facts.cpu_power = read_cpu_power(settings_);
   facts.can_suspend = can_suspend(settings_);
   facts.migration_tls = has_migration_certificates();
   facts.access_list = installed_access_list();

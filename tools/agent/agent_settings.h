@@ -47,6 +47,8 @@ struct AgentSettings {
   std::string boot_id_file = "/proc/sys/kernel/random/boot_id";
   std::string qemu_conf = "/etc/libvirt/qemu.conf";
   std::string nova_folder = "/etc/nova";
+  std::string tuned_profile = "/etc/tuned/active_profile";
+  std::string tuned_pid = "/run/tuned/tuned.pid";
   std::string nfs_exports = "/var/lib/nfs/etab";
   std::string terminals = "/dev/pts";
   std::string pid_folder = "/run/libvirt/qemu";  ///< has a file NAME.pid for each domain

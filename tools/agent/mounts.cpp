@@ -6,6 +6,8 @@
 #include <filesystem>
 #include <sstream>
 
+#include "actors/base/text.h"
+#include "actors/ports/preflight.h"
 #include "tools/agent/files.h"
 
 namespace tools::agent {
@@ -55,6 +57,17 @@ std::vector<std::string> declared_shared(std::string_view conf) {
   for (std::string piece; std::getline(list, piece, '"');)
     if (piece.starts_with('/')) out.push_back(piece);
   return out;
+}
+
+// QEMU marks the images that it uses with read locks, and asks for those of others by F_OFD_GETLK
+// (block/file-posix.c). An NFSv3 server may not report them (libvirt.md §11). Linux gives the type
+// "nfs4" to all later versions. `local_lock` (nfs(5)) and `nobrl` (mount.cifs(8)) keep the locks
+// from the server.
+bool lacks_locks(const Mount& mount) {
+  const std::string local = mount.option("local_lock");
+  const bool is_before_nfs4 = mount.type == "nfs" && !mount.option("vers").starts_with('4');
+  return is_before_nfs4 || local == "all" || local == "posix" ||
+         mount.options.find(",nobrl,") != std::string::npos;
 }
 
 }  // namespace
@@ -112,6 +125,19 @@ bool is_shared(const AgentSettings& settings, const Mount& mount, const std::str
   if (is_shared_type(mount)) return true;
   return std::ranges::any_of(declared_shared(read_file(settings.qemu_conf).value_or("")),
                              [&](const std::string& folder) { return is_below(resolved, folder); });
+}
+
+std::vector<std::string> lockless_mounts(const AgentSettings& settings) {
+  std::vector<std::string> out;
+  for (const Mount& mount : all_mounts(settings))
+    if (lacks_locks(mount) && !mount.is_read_only() &&
+        out.size() < actors::ports::HostFacts::kMaxLocklessMounts)
+      out.push_back(actors::clean(mount.point));
+  return out;
+}
+
+bool has_exports(const AgentSettings& settings) {
+  return !first_word(settings.nfs_exports).empty();
 }
 
 // Each line of the table begins with a folder.

@@ -42,6 +42,12 @@ bool is_shared_type(const Mount& mount);
 /// shared, or `shared_filesystems` in qemu.conf says so.
 bool is_shared(const AgentSettings& settings, const Mount& mount, const std::string& resolved);
 
+/// See HostFacts::lockless_mounts. Does not block.
+std::vector<std::string> lockless_mounts(const AgentSettings& settings);
+
+/// True if this host's NFS server exports any folder.
+bool has_exports(const AgentSettings& settings);
+
 /// True if this host's NFS server exports a folder with this resolved path.
 bool is_exported(const AgentSettings& settings, const std::string& resolved);
 

@@ -12,7 +12,9 @@
 #include <map>
 #include <memory>
 
+#include "drivers/os/addresses.h"
 #include "reactor/fd.h"
+#include "reactor/resolver.h"
 #include "tools/agent/files.h"
 #include "tools/agent/mounts.h"
 #include "tools/agent/probes.h"
@@ -77,12 +79,30 @@ Opened try_to_use(const std::string& path, bool writable) {
                          state.st_mtim.tv_sec, state.st_mtim.tv_nsec)};
 }
 
+// Returns the addresses by which other hosts may reach the server of this mount, if this host is
+// that server. The most likely address comes first. A host often mounts itself by a loopback
+// address, because Debian resolves a host's own name to 127.0.1.1. On a host that exports nothing,
+// a loopback address leads to a tunnel or a gateway, which all hosts may have.
+std::vector<std::string> addresses_as_server(const AgentSettings& settings, const Mount& mount) {
+  if (!mount.type.starts_with("nfs") || !has_exports(settings)) return {};
+  std::vector<std::string> out = drivers::os::source_addresses();
+  const std::string mounted = mount.option("addr");
+  const bool is_loopback = mounted.starts_with("127.") || mounted == "::1";
+  if (!is_loopback && std::ranges::count(out, mounted) == 0) return {};
+  const std::string& likely = is_loopback ? settings.address : mounted;
+  if (reactor::is_address(likely)) {
+    std::erase(out, likely);
+    out.insert(out.begin(), likely);
+  }
+  return out;
+}
+
 // A replica of an NFS server has the same inode numbers, so its address and path count instead. The
 // other file systems have many servers, and give each client the same inode numbers. The name from
 // fstab is an alias, because one name may lead each host to another address of the server. It may
 // also lead to a replica, so hosts that can ask for the lock must agree about it, too.
-void identify(actors::ports::ResourceStatus& file, const Mount& mount, const std::string& path,
-              ino_t inode, const Opened& use) {
+void identify(const AgentSettings& settings, actors::ports::ResourceStatus& file,
+              const Mount& mount, const std::string& path, ino_t inode, const Opened& use) {
   const std::string address = mount.option("addr");
   file.identity = fmt::format("{} inode {}", mount.type, inode);
   if (address.empty()) return;
@@ -91,6 +111,12 @@ void identify(actors::ports::ResourceStatus& file, const Mount& mount, const std
   const std::filesystem::path there =
       mount.source.substr(begin) + '/' + path.substr(mount.point.size());
   file.identity = address + ':' + there.lexically_normal().string();
+  if (const auto own = addresses_as_server(settings, mount); !own.empty()) {
+    file.served_as.emplace();
+    for (const std::string& one : own)
+      file.served_as->push_back(one + ':' + there.lexically_normal().string());
+    file.identity = file.served_as->front();
+  }
   if (inode == 0) return;
   const bool asked = !use.fingerprint.empty();
   const std::string name = fmt::format("{}{} inode {}", mount.source.substr(0, begin),
@@ -123,7 +149,7 @@ Probed use_shared(const AgentSettings& settings, const Resource& file, const Mou
       error != 0 ? Opened{error} : try_to_use(reach(settings, file.id), file.writable);
   Probed out = from_errno(use.error);
   if (!use.fingerprint.empty()) out.status.aliases.emplace({use.fingerprint});
-  identify(out.status, mount, file.id, inode, use);
+  identify(settings, out.status, mount, file.id, inode, use);
   out.status.backend = mount.point;
   const bool works =
       out.status.condition == Condition::ok || out.status.condition == Condition::denied;

@@ -16,6 +16,7 @@
 #include "tools/cli/commands.h"
 #include "tools/cli/doctor/common_cpu.h"
 #include "tools/cli/doctor/examination.h"
+#include "tools/cli/doctor/host_advice.h"
 #include "tools/cli/doctor/pool_seen.h"
 #include "tools/cli/socket_client.h"
 
@@ -226,6 +227,9 @@ PoolSeen look(const Loaded& config, const doctor::Subjects& subjects, reactor::D
   add_advice_on_security(config, out);
   add_advice_on_versions(out);
   add_advice_on_agents(out);
+  std::ranges::move(advice_on_unread_vms(out), std::back_inserter(out.advice));
+  std::ranges::move(advice_on_locks(out), std::back_inserter(out.advice));
+  std::ranges::move(advice_on_idle_power(out), std::back_inserter(out.advice));
   add_advice_on_failover(config, out.advice);
   add_advice_on_alerts(config, out.advice);
   add_advice_on_memory(config, out.advice);
@@ -265,7 +269,9 @@ int run_doctor(const DoctorOptions& options) {
     return fail("doctor", "the pool has no hosts yet; type: nemuri host add NAME");
   PoolSeen pool = look(*config, subjects.value(), reactor::Duration{options.limit_ms});
   std::vector<Row> rows = judge(pool, config->settings);
-  if (const auto name = unknown(rows, subjects.value()))
+  const bool all_are_read =
+      std::ranges::all_of(pool.hosts, [](const auto& host) { return host.unread.empty(); });
+  if (const auto name = unknown(rows, subjects.value()); name && all_are_read)
     return fail("doctor", "no VM '" + *name + "' found on the hosts that answered");
   add_last_errors(*config, rows);
   for (const doctor::NewVm& vm : pool.new_vms) {

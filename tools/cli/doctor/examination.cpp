@@ -205,6 +205,12 @@ void Examination::synced(HostSeen& host, const Result<Inspection>& inspection) {
     host.inspection = inspection.value();
   else
     host.why_unseen = inspection.error().detail;
+  for (const auto& domain : host.running) {
+    const bool is_read =
+        std::ranges::count(host.inspection.vms, domain.vm, &actors::ports::VmRequirements::vm) > 0;
+    if (host.seen() && is_subject(subjects_, domain) && !is_read)
+      host.unread.push_back(domain.name);
+  }
   answered();
 }
 

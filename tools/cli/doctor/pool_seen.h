@@ -25,6 +25,7 @@ struct HostSeen {
   std::map<actors::VmId, actors::ports::ProbeResult> probed_vms;  ///< the VMs that run here
   /// The resources of all VMs. None: the agent has not answered.
   std::optional<actors::ports::ProbeResult> probed;
+  std::vector<std::string> unread{};  ///< names of VMs whose definitions libvirt did not give
   std::string sleep{};  ///< how it sleeps, for people; empty: its agent has not reported
 
   bool seen() const { return why_unseen.empty(); }
