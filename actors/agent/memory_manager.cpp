@@ -129,14 +129,16 @@ bool MemoryManager::has_paused_a_vm() const {
 
 // What the guests can have together.
 Kib MemoryManager::capacity() const {
-  const Kib limit = plan_until_ ? plan_.limit
-                                : host_.available - kHostReserve +
-                                      sum([](const Guest& one) { return one.balloon.resident(); });
+  const Kib limit = plan_until_
+                        ? plan_.limit
+                        : host_.available - kHostReserve + plan_.huge_pages.value_or(Kib{}) +
+                              sum([](const Guest& one) { return one.balloon.resident(); });
   const Kib out = limit - plan_.overhead * std::ssize(guests_);
   if (sum([](const Guest& one) { return one.balloon.size(); }) <= out && arriving() == Kib{})
     return out;
-  return out - ports::safety_of(host_.total) -
-         std::max(sum([](const Guest& one) { return one.balloon.excess(); }), Kib{});
+  const Kib excess =
+      sum([](const Guest& one) { return one.balloon.excess(); }) + plan_.huge_pages.value_or(Kib{});
+  return out - ports::safety_of(host_.total) - std::max(excess, Kib{});
 }
 
 Kib MemoryManager::arriving() const {

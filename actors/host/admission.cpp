@@ -123,17 +123,33 @@ void Admission::expire(Context& context) {
   }
 }
 
+// Nobody knows on which NUMA node the memory of an arriving VM will be, until the host has measured
+// it. So while a VM that is bound to nodes wants to come, all VMs come one by one.
+Admission::Tickets Admission::tickets(const AdmissionLimits& limits) const {
+  const auto needs_nodes = [](const Request& request) {
+    return request.state != closed && request.binding && request.binding->names_nodes();
+  };
+  if (std::ranges::any_of(requests_, needs_nodes) && limits.layout &&
+      limits.layout->has_several_nodes())
+    return {tickets_out() + count(settling), 1};
+  return {tickets_out(), limits.tickets};
+}
+
 // Answers the requests in their order. A VM that does not fit leaves the queue, so that it blocks
 // no other.
 void Admission::serve(Context& context) {
   if (requests_.empty()) return;
-  std::int64_t free = context.limits.tickets - tickets_out();
+  const auto has_free_ticket = [&] {
+    const Tickets all = tickets(context.limits);
+    return all.in_use < all.limit;
+  };
+  bool is_free = has_free_ticket();
   const bool refuses_all = why_closed().has_value();
   for (Request& request : requests_) {
-    const bool turn_has_come = request.state == RequestState::queued && (free > 0 || refuses_all);
+    const bool turn_has_come = request.state == RequestState::queued && (is_free || refuses_all);
     if (request.state != asked && !turn_has_come) continue;
     answer(request, context);
-    if (request.state == granted) --free;
+    if (request.state != RequestState::queued) is_free = has_free_ticket();
   }
 }
 
@@ -141,7 +157,8 @@ void Admission::answer(Request& request, Context& context) {
   if (auto reason = refusal(limits_for(request.motive, context.limits),
                             {request.cpu, request.memory}, bindings_of(request.binding)))
     return change(request, closed, *std::move(reason), context);
-  if (tickets_out() < context.limits.tickets) return grant(request, context);
+  if (const Tickets all = tickets(context.limits); all.in_use < all.limit)
+    return grant(request, context);
   enqueue(request, context);
 }
 
@@ -159,7 +176,8 @@ void Admission::enqueue(Request& request, Context& context) {
                   context);
   const std::int64_t ahead =
       std::ranges::count(requests_.data(), &request, RequestState::queued, &Request::state);
-  Reason reason = why(tickets_in_use, {tickets_out(), context.limits.tickets, ahead + 1});
+  const Tickets all = tickets(context.limits);
+  Reason reason = why(tickets_in_use, {all.in_use, all.limit, ahead + 1});
   if (const std::int64_t passed = waiting() - ahead; passed > 0) reason.values.push_back(passed);
   change(request, RequestState::queued, std::move(reason), context);
 }
@@ -191,7 +209,7 @@ std::optional<Reason> Admission::misfit(const AdmissionLimits& limits, const Loa
     return why(memory_does_not_fit,
                {used_memory_.count, promise.memory.count, need.memory.count, max.memory.count});
   if (bindings.empty()) return std::nullopt;
-  auto reason = ledger.why_not_bound(need.memory, bindings);
+  auto reason = ledger.why_not_bound(bindings);
   if (reason) reason->about = host_.text;
   return reason;
 }

@@ -164,6 +164,10 @@ class Admission {
   void take(const Starting& event, Context& context);
   void take(const Ended& event, Context& context);
   static void change(Request& request, RequestState to, Reason reason, Context& context);
+  struct Tickets {
+    std::int64_t in_use, limit;
+  };
+  Tickets tickets(const AdmissionLimits& limits) const;
   void expire(Context& context);
   void serve(Context& context);
   void answer(Request& request, Context& context);

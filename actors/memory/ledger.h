@@ -40,7 +40,7 @@ struct MemoryBudget {
 class MemoryLedger {
  public:
   /// `limit`: the ordinary memory that the host admits. Without a `layout`, the ledger has only
-  /// that budget.
+  /// that budget. The `taken` of its pools must come from without_bound_vms().
   MemoryLedger(Kib limit, const std::optional<ports::MemoryLayout>& layout)
       : limit_(limit), layout_(layout ? &*layout : nullptr) {}
 
@@ -52,29 +52,42 @@ class MemoryLedger {
 
   bool fits(Kib ordinary, const Bindings& bindings = {}) const {
     if (booked_ + ordinary > limit_) return false;
-    return bindings.empty() || !why_not_bound(ordinary, bindings);
+    return bindings.empty() || !why_not_bound(bindings);
   }
   /// Why the bindings do not fit, even if the ordinary memory does. The caller adds the host.
-  std::optional<Reason> why_not_bound(Kib ordinary, const Bindings& bindings) const;
+  std::optional<Reason> why_not_bound(const Bindings& bindings) const;
   /// How much memory these VMs would lack, in all their budgets together.
   Kib lack(Kib ordinary, const Bindings& bindings) const;
+
+  /// From now on, only the VMs that are bound to a node count against it.
+  void ignore_unbound_on_nodes() { counts_unbound_ = false; }
 
   Kib free() const { return limit_ - booked_; }
   /// The budgets for huge pages, and for the NUMA nodes to which VMs are bound.
   std::vector<MemoryBudget> special_budgets() const;
 
  private:
-  BudgetId id_of(const ports::BoundMemory& part) const;
-  Kib physical_size(const BudgetId& id) const;
   Kib size_of(const BudgetId& id) const;
-  Kib share_in(const BudgetId& budget, const BudgetId& source, Kib amount) const;
-  Kib use_of(const BudgetId& budget, Kib ordinary, const Bindings& bindings) const;
+  Kib use_of(const BudgetId& budget, const Bindings& bindings) const;
+  Kib booked_in(const BudgetId& budget) const;
   std::vector<BudgetId> budgets_for(const Bindings& bindings) const;
   std::optional<std::string> taken_twice(const Bindings& bindings) const;
 
   Kib limit_, booked_;
   const ports::MemoryLayout* layout_;
   Bindings bound_;
+  bool counts_unbound_ = true;
 };
+
+/// A VM with a binding, and the ordinary memory that its process has now.
+struct BoundResident {
+  const ports::Binding* binding;
+  Kib resident;
+};
+
+/// Takes the memory of these VMs out of what the host has measured on their nodes. The ledger books
+/// them in full, so only the rest is news to it: the memory of VMs that may use any node.
+ports::MemoryLayout without_bound_vms(ports::MemoryLayout layout,
+                                      const std::vector<BoundResident>& vms);
 
 }  // namespace actors

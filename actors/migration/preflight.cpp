@@ -305,8 +305,7 @@ void memory_budgets(const Move& move, Report& report) {
   const auto& layout = layout_of(move.target.info);
   if (!move.vm.binding || !layout) return;
   const MemoryLedger empty{move.target.info->memory - layout->huge_pages(), layout};
-  auto why = empty.why_not_bound(ordinary_part(move.vm.memory, move.vm.binding),
-                                 bindings_of(move.vm.binding));
+  auto why = empty.why_not_bound(bindings_of(move.vm.binding));
   if (!why) return;
   why->about = move.target.host.text;
   report.add(no, Check::memory_kind,
@@ -479,12 +478,19 @@ std::optional<Finding> obstacle(const Move& move) {
   return first_finding(move, no);
 }
 
+// A later release of libvirt knows more names of features, so it calls an equal CPU a superset.
 bool is_one_way(const Move& move) {
   if (!move.cpu || !move.cpu->of_host) return false;
-  if (move.fit && move.fit->fit != CpuFit::unknown) return move.fit->fit == CpuFit::superset;
+  const CpuFit fit = move.fit ? move.fit->fit : CpuFit::unknown;
+  if (fit == CpuFit::identical || fit == CpuFit::incompatible) return false;
+  const ports::HostCapabilities *from = move.source.capabilities, *to = move.target.capabilities;
+  const bool has_other_libvirt =
+      from && to &&
+      ports::release_of(from->libvirt_version) != ports::release_of(to->libvirt_version);
+  if (fit == CpuFit::superset && !has_other_libvirt) return true;
   const std::string_view here = cpu_kind_of(move.source.info),
                          there = cpu_kind_of(move.target.info);
-  return !here.empty() && !there.empty() && here != there;
+  return here.empty() || there.empty() ? fit == CpuFit::superset : here != there;
 }
 
 std::optional<Finding> obstacle_to_start(const ports::VmRequirements& vm, const HostSide& host) {

@@ -305,10 +305,11 @@ HostView* ClusterView::place(VmView& vm, Partners partners) {
 }
 
 // Nobody knows yet how much CPU the VM needs. It gets a free core if a host has one.
-HostView* ClusterView::place(const ports::VmRequirements& vm) {
+HostView* ClusterView::place(const ports::VmRequirements& vm,
+                             const std::function<bool(const HostView&)>& suits) {
   const auto may_go_to = [&](const HostView& host) {
     const auto& max = host.host->terms.admission.vms;
-    return (!max || host.vms < *max) &&
+    return (!max || host.vms < *max) && (!suits || suits(host)) &&
            !actors::why_not({pool_, *host.host, vm.vm, {}, Asker::planner, nullptr, &vm});
   };
   CpuDemand core;

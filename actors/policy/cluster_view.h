@@ -5,6 +5,7 @@
 // References to views stay valid as long as the ClusterView.
 #pragma once
 
+#include <functional>
 #include <list>
 #include <span>
 #include <vector>
@@ -115,8 +116,9 @@ class ClusterView {
   /// load, too. Otherwise the empty host that is ready first. Hosts that the VM failed to reach
   /// come last. Partners that follow must be allowed there, too. Null: no host can take the VM.
   HostView* place(VmView& vm, Partners partners);
-  /// The same for a VM that does not exist yet.
-  HostView* place(const ports::VmRequirements& vm);
+  /// The same for a VM that does not exist yet. If there is `suits`, only those hosts count.
+  HostView* place(const ports::VmRequirements& vm,
+                  const std::function<bool(const HostView&)>& suits = {});
   /// Books the memory of such a VM on the host.
   void reserve(const ports::VmRequirements& vm, HostView& host);
   /// The CPU that the hosts with VMs can still admit.

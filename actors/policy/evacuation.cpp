@@ -26,6 +26,15 @@ bool blocks_start(const HostView& host, const VmView& vm) {
   });
 }
 
+// True if only the lack of a way back keeps the VM from some host.
+bool has_one_way_target(const Pool& pool, const VmId& vm) {
+  return std::ranges::any_of(pool.in_order(), [&](const Host* host) {
+    if (!pool.is_one_way(*host, vm)) return false;  // quicker
+    const auto why = why_not({pool, *host, vm});
+    return why && why->code == ReasonCode::no_way_back;
+  });
+}
+
 std::optional<Need> why_leave(const Pool& pool, ClusterView& cluster, const Host& host,
                               const VmId& vm) {
   const std::string& there = host.name().text;
@@ -132,6 +141,9 @@ Plan evacuate(ClusterView& cluster) {
       const auto kept = why_source_keeps(pool, vm);
       HostView* to =
           stays || waits || kept ? nullptr : cluster.place(cluster.vm(vm), need->partners);
+      if (!to && !waits && host->actor.in_maintenance() && has_one_way_target(pool, vm))
+        need->stays = for_vm({.code = ReasonCode::maintained_one_way, .detail = need->stays.detail},
+                             pool.name_of_vm(vm), vm);
       if (!to)
         in_vain.push_back({host->name(), kept.value_or(need->stays)});
       else if (cluster.vm(vm).movable && (to->has_ticket() || follows_partner(pool, cluster, vm)))

@@ -42,7 +42,7 @@ Terms Policy::terms(const Pool& pool, const Host& host) const {
               .max = {Mcores{pool.capacity(host).count * settings.admission_max_cpu_pct / 100},
                       memory_to_admit(pool, host)},
               .ticket_timeout = settings.ticket_timeout,
-              .layout = host.memory_layout()}};
+              .layout = layout_for_ledger(pool, host)}};
 }
 
 std::vector<VmId> queued_to_leave(const ClusterView& cluster) {

@@ -151,8 +151,38 @@ class Assessor {
     const auto is_off = [](const Copy& copy) { return is_gone(copy.state); };
     const bool stays_off = !one.facts.interrupted && std::ranges::all_of(one.facts.copies, is_off);
     const HostView* best = stays_off ? awake_host_for(*needs) : nullptr;
-    if (!best) best = cluster_.place(*needs);
+    if (!best) best = host_to_boot_on(one, *needs);
     return best ? std::optional{best->host->name()} : std::nullopt;
+  }
+
+  // A host with the VM's own kind of CPU is best, because the VM may take the CPU of the host where
+  // it boots. But that is not worth the wait for a wake, and a core of its own is not worth a stop.
+  const HostView* host_to_boot_on(const Case& one, ports::VmRequirements needs) {
+    const HostView* last = view_of(one.facts.kept_from);
+    const std::string_view kind = cpu_kind_of(last ? last->host->info() : nullptr);
+    const auto can_run = [&](const HostView& to) {
+      return !lacks_its_cpu(*to.host, one.vm, needs);
+    };
+    const auto is_alike = [&](const HostView& to) { return cpu_kind_of(to.host->info()) == kind; };
+    const HostView* best = cluster_.place(needs, can_run);
+    if (!best && needs.binding) {
+      needs.binding->share_cores();
+      best = cluster_.place(needs, can_run);
+    }
+    if (!best || is_alike(*best)) return best;
+    const HostView* alike = cluster_.place(needs, [&](const HostView& to) {
+      return is_alike(to) && (to.awake || !best->awake) && can_run(to);
+    });
+    return alike ? alike : best;
+  }
+
+  // True if the definition names a CPU model that the host is known to lack.
+  bool lacks_its_cpu(const Host& host, const VmId& id, const ports::VmRequirements& needs) const {
+    const auto ran = pool_.vms.find(id);
+    if (!needs.cpu || ran == pool_.vms.end()) return false;
+    const auto& running = ran->second.requirements;
+    const auto* verdict = running && running->cpu ? host.capabilities.fit(*running->cpu) : nullptr;
+    return verdict && verdict->fit == ports::CpuFit::incompatible;
   }
 
   // A definition needs no free memory, and is not worth a wake.

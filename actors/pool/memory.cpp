@@ -4,8 +4,9 @@ namespace actors {
 
 namespace {
 
+// Without its huge pages.
 Kib ram_of(const Host& host) {
-  return host.actor.info() ? host.actor.info()->memory : Kib{};
+  return host.info() ? std::max(host.info()->memory - host.huge_pages(), Kib{}) : Kib{};
 }
 
 // What is reserved only for earlier or expected peaks.
@@ -23,7 +24,16 @@ Kib reserved_for_peaks(const Pool& pool, const Host& host) {
 }  // namespace
 
 Kib memory_for_vms(const Pool& pool, const Host& host) {
-  return std::max(ram_of(host) - host.huge_pages() - pool.settings.memory_reserve, Kib{});
+  return std::max(ram_of(host) - pool.settings.memory_reserve, Kib{});
+}
+
+std::optional<ports::MemoryLayout> layout_for_ledger(const Pool& pool, const Host& host) {
+  if (!host.memory_layout()) return std::nullopt;
+  std::vector<BoundResident> vms;
+  for (const VmId& id : host.use.bound)
+    if (const auto& binding = pool.vms.at(id).binding())
+      vms.push_back({&*binding, host.load.memory(id)});
+  return without_bound_vms(*host.memory_layout(), vms);
 }
 
 Kib memory_to_admit(const Pool& pool, const Host& host) {
@@ -51,8 +61,8 @@ bool is_short_of_memory(const Pool& pool, const Host& host) {
   if (counted <= memory_to_admit(pool, host)) return false;  // quicker
   const Kib excess = counted - memory_limit(pool, host);
   if (excess <= Kib{}) return false;
-  const Kib free = ram_of(host) - host.load.memory();
-  return (free < (ram_of(host) - host.huge_pages()) / 4 && free / kFreeForExcess < excess) ||
+  const Kib free = ram_of(host) + host.huge_pages() - host.load.memory();
+  return (free < ram_of(host) / 4 && free / kFreeForExcess < excess) ||
          host.load.balloons() > Kib{} || host.load.pressure() != ports::MemoryPressure::none;
 }
 

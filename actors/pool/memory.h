@@ -8,6 +8,8 @@ namespace actors {
 
 /// The host's RAM without its huge pages and `admission.memory_reserve`.
 Kib memory_for_vms(const Pool& pool, const Host& host);
+/// The host's layout, as its ledger needs it: see without_bound_vms().
+std::optional<ports::MemoryLayout> layout_for_ledger(const Pool& pool, const Host& host);
 /// The most that a host admits. With `memory.reclaim`, it keeps room for growth.
 Kib memory_to_admit(const Pool& pool, const Host& host);
 /// Above this, VMs leave the host.

@@ -5,8 +5,9 @@
 
 namespace actors {
 
-/// One start, against the ledger of its host. Only memory counts: the owner has defined the VM on
-/// this host, and may have pinned it to the cores of another VM on purpose.
+/// One start, against the ledger of its host. The owner has defined the VM on this host, so only
+/// what is certain counts: not its pinned cores, which it may share on purpose, and not the pages
+/// that unbound VMs happen to have on its NUMA node.
 class StartRoom {
  public:
   /// `ledger` contains the start already, as Pool::ledger_of() does.

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <optional>
 #include <string_view>
 #include <vector>
 
@@ -105,9 +106,12 @@ struct MemoryPlan {
   std::vector<Reservation> guests{};  ///< sorted by UUID
   std::vector<Arrival> arrivals{};
   std::vector<VmId> excluded{};  ///< the agent never pauses these VMs
+  /// Of the VMs on the host. Linux does not count them as part of their processes.
+  std::optional<Kib> huge_pages{};
   static void fields(auto& archive, auto& self) {
     archive("limit_kib", self.limit)("overhead_kib", self.overhead)("guests", self.guests);
-    archive("arrivals", self.arrivals)("excluded", self.excluded);
+    archive("arrivals", self.arrivals)("excluded", self.excluded)("huge_pages_kib",
+                                                                  self.huge_pages);
   }
   friend bool operator==(const MemoryPlan&, const MemoryPlan&) = default;
 };

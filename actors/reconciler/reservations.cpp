@@ -86,12 +86,22 @@ bool Reservations::needs_plan(const Host& host) const {
                               [this](const VmId& vm) { return leaves_squeezed(vm); }));
 }
 
+// The agent counts each guest with its whole size. So the limit includes the huge pages of these
+// VMs.
 ports::MemoryPlan Reservations::plan_for(const Host& host) const {
   ports::MemoryPlan out{std::max(memory_for_vms(pool_, host) - pool_.beyond_reserve(host), Kib{}),
                         pool_.settings.vm_overhead};
+  out.limit += host.use.huge_pages;
+  if (host.use.huge_pages > Kib{}) out.huge_pages = host.use.huge_pages;
+  const auto add_arrival = [&](const VmId& id, Kib ordinary,
+                               const std::optional<ports::Binding>& binding) {
+    const Kib huge_pages = binding ? binding->huge_pages() : Kib{};
+    out.arrivals.push_back({id, ordinary + huge_pages});
+    out.limit += huge_pages;
+  };
   for (const VmId& id : host.use.sorted) {
     const Vm& vm = pool_.vms.at(id);
-    const Kib reserved = pool_.memory_of(id) - out.overhead;
+    const Kib reserved = vm.max_memory - std::min(vm.reclaimable, vm.max_memory);
     if (is_excluded(pool_.settings, id, vm)) out.excluded.push_back(id);
     if (!vm.requirements || (reserved == vm.max_memory && host.load.guest(id).balloon == Kib{}))
       continue;
@@ -99,9 +109,9 @@ ports::MemoryPlan Reservations::plan_for(const Host& host) const {
     out.guests.push_back({id, reserved, minimum, vm.requirements->balloon, leaves_squeezed(id)});
   }
   for (const VmId& id : host.use.coming)
-    out.arrivals.push_back({id, pool_.memory_of(id) - out.overhead});
+    add_arrival(id, pool_.memory_of(id) - out.overhead, pool_.vms.at(id).binding());
   for (const auto& [id, start] : host.starts)
-    out.arrivals.push_back({id, start.memory()});
+    add_arrival(id, start.memory(), start.binding());
   return out;
 }
 

@@ -47,16 +47,16 @@ void add_room(const Pool& pool, const Host& host, const Start& start, StartFacts
   MemoryLedger ledger = pool.ledger_of(host);
   host.admission.book_tickets(ledger);
   const StartRoom room{std::move(ledger), start};
-  const bool fits = room.fits() || may_overbook(pool, host, start);
+  auto full_budget = room.why_not_bound();
+  const bool fits = room.fits() || (!full_budget && may_overbook(pool, host, start));
   out.has_room = fits && (host.use.reclaimable == Kib{} || has_made_room(pool, host));
   out.room_comes = fits || any_leaves(pool, host);
   MemoryLedger without_vms = host.terms.admission.empty_ledger();
   without_vms.book(pool.beyond_reserve(host));
   out.fits_alone = room.fits_in(without_vms);
-  if (auto why = room.why_not_bound()) {
-    why->about = host.name().text;
-    out.full_budget = to_text(*why);
-  }
+  if (!full_budget) return;
+  full_budget->about = host.name().text;
+  out.full_budget = to_text(*full_budget);
 }
 
 StartFacts::Host readiness(const Host& host) {

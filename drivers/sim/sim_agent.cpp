@@ -135,7 +135,7 @@ void SimAgent::put_info() {
                            .machine = model().plan.name.text,
                            .can_suspend = model().s3,
                            .link_mbit = shared_.migrator.link().bytes_s / 125'000}}};
-  info.facts->memory_layout = model().layout;
+  info.facts->memory_layout = layout_ ? layout_ : model().layout;
   if (model().cpu_generation > 0)
     info.facts->cpu_kind = "generation " + std::to_string(model().cpu_generation);
   info.facts->witnesses = {{{.address = "192.0.2.1", .port = 53}}};  // the gateway

@@ -93,6 +93,7 @@ class SimAgent {
   void measure_writes(Counter& counter, const Domain& domain, actors::Mcores cpu);
   void list_domains(const Host& host);
   void manage_memory(const Host& host);
+  void look_at_nodes();
   void act(const actors::agent::MemoryAction& action);
 
   AgentWorld shared_;
@@ -106,6 +107,7 @@ class SimAgent {
   Duration up_before_;  ///< BOOTTIME at the loop's time zero
   actors::agent::CommandValidator validator_;
   actors::agent::SuspendMachine suspend_;
+  std::optional<actors::ports::MemoryLayout> layout_;  ///< as last measured
   actors::agent::MemoryManager memory_;
   std::int64_t memory_changes_ = -1;  ///< of the host, when the agent last looked
   std::int64_t quiet_s_ = 0;          ///< since then, or since the last plan

@@ -81,6 +81,14 @@ void SimAgent::send_sample() {
   if (seq_ % actors::ports::kInfoEvery == 0)
     std::erase_if(autostart_, is_gone) == 0 ? put_info() : send_info(false);
   hand_over(std::move(sample));
+  if (model().layout && seq_ % actors::ports::kLayoutEvery == 0) look_at_nodes();
+}
+
+void SimAgent::look_at_nodes() {
+  actors::ports::MemoryLayout now = shared_.world.node_use(host_).layout;
+  if (!now.has_several_nodes() || (layout_ && is_about_the_same(now, *layout_))) return;
+  layout_ = std::move(now);
+  send_info(false);
 }
 
 void SimAgent::hand_over(HostSample sample) {
@@ -173,8 +181,8 @@ void SimAgent::manage_memory(const Host& host) {
     if (!manages_memory_) counter.guest = {guest.size - guest.usable.value_or(guest.size)};
   }
   if (!manages_memory_ || meets(FaultKind::libvirtd_killed)) return;
-  for (const auto& action :
-       memory_.step(shared_.loop.now(), {model().memory, available, {}}, guests))
+  for (const auto& action : memory_.step(
+           shared_.loop.now(), {model().memory - model().huge_pages(), available, {}}, guests))
     act(action);
   for (Counter& counter : counters_)
     counter.guest = memory_.report(counter.id);

@@ -162,6 +162,12 @@ class World {
   Kib own_memory(std::size_t host) const { return own_memory_ + hosts_[host].model.huge_pages(); }
   /// The CPU generation that the VM needs while it runs on this host.
   std::int64_t cpu_needed(std::size_t host, std::size_t vm) const;
+  struct NodeUse {
+    actors::ports::MemoryLayout layout;   ///< with what is taken
+    std::set<std::size_t> on_full_nodes;  ///< bound VMs whose nodes have too little memory
+  };
+  /// Only for a host with a layout.
+  NodeUse node_use(std::size_t host) const;
   /// False if QEMU would not get the VM's huge pages on this host.
   bool has_huge_pages_for(std::size_t host, std::size_t vm) const;
 
@@ -220,7 +226,6 @@ class World {
   void stir(std::size_t vm);
   void run_guests();
   void kill_if_full(std::size_t host);
-  bool is_on_full_node(std::size_t host, std::size_t vm) const;
   void forget_ends(std::size_t host);
   void set_power(std::size_t host, HostPower power);
   void set_power_after(Duration delay, std::size_t host, HostPower power);

@@ -77,22 +77,29 @@ bool World::has_huge_pages_for(std::size_t host, std::size_t vm) const {
   return wanted <= hosts_[host].model.huge_pages();
 }
 
-// Only the VMs that are bound to the same nodes count. Other VMs use the memory that is left.
-bool World::is_on_full_node(std::size_t host, std::size_t vm) const {
-  const auto nodes_of = [this](std::size_t one) {
-    const auto& binding = vms_[one].model.binding;
-    const bool is_bound = binding && !binding->memory.empty() && !binding->memory[0].page_size;
-    return is_bound ? binding->memory[0].nodes : actors::ports::NumaNodes{};
-  };
-  const auto& layout = hosts_[host].model.layout;
-  const actors::ports::NumaNodes nodes = nodes_of(vm);
-  if (!layout || nodes.empty()) return false;
-  Kib left;
-  for (const actors::ports::PagePool& pool : layout->pools)
-    if (pool.page_size == Kib{} && std::ranges::count(nodes, pool.node) > 0) left += pool.size;
-  for (const Domain& domain : hosts_[host].domains)
-    if (nodes_of(domain.vm) == nodes) left -= resident(domain.vm);
-  return left < Kib{};
+// VMs take their memory in the order in which they came, and Linux never moves it. An unbound VM
+// begins on any node, and goes on to the next when that is full.
+World::NodeUse World::node_use(std::size_t host) const {
+  NodeUse out{hosts_[host].model.layout.value_or(actors::ports::MemoryLayout{}), {}};
+  std::vector<actors::ports::PagePool>& pools = out.layout.pools;
+  for (actors::ports::PagePool& pool : pools)
+    pool.taken = {};
+  for (const Domain& domain : hosts_[host].domains) {
+    const auto& binding = vms_[domain.vm].model.binding;
+    const auto part =
+        binding && !binding->memory.empty() ? binding->memory[0] : actors::ports::BoundMemory{};
+    Kib rest = part.page_size ? part.size : resident(domain.vm);
+    for (std::size_t step = 0; step < pools.size(); ++step) {
+      actors::ports::PagePool& pool = pools[(domain.vm + step) % pools.size()];
+      const bool has_node = part.nodes.empty() || std::ranges::count(part.nodes, pool.node) > 0;
+      if (!has_node || (pool.page_size > Kib{}) != part.page_size.has_value()) continue;
+      const Kib taken = std::min(rest, pool.size - pool.taken);
+      pool.taken += taken;
+      rest -= taken;
+    }
+    if (rest > Kib{} && !part.nodes.empty()) out.on_full_nodes.insert(domain.vm);
+  }
+  return out;
 }
 
 // Linux kills the largest process of a full host or NUMA node. Hosts have no swap space, and a VM
@@ -103,9 +110,10 @@ void World::kill_if_full(std::size_t host) {
     used += resident(domain.vm);
   const bool is_full = used > hosts_[host].model.memory;
   if (!is_full && !hosts_[host].model.layout) return;
+  const std::set<std::size_t> on_full_nodes = node_use(host).on_full_nodes;
   std::optional<std::size_t> largest;
   for (const Domain& domain : hosts_[host].domains) {
-    const bool is_candidate = !domain.job && (is_full || is_on_full_node(host, domain.vm));
+    const bool is_candidate = !domain.job && (is_full || on_full_nodes.contains(domain.vm));
     if (is_candidate && (!largest || resident(domain.vm) > resident(*largest))) largest = domain.vm;
   }
   if (!largest) return;

@@ -87,7 +87,7 @@ std::vector<std::string> exclusive_names(const xml_node& domain) {
   std::set<std::string> names;
   for (const std::string& cpuset : texts_at(domain, "cputune/vcpupin/@cpuset"))
     if (const auto cores = numbers_in(cpuset); cores.size() == 1)
-      names.insert("core " + std::to_string(*cores.begin()));
+      names.insert(actors::ports::Binding::kCore + std::to_string(*cores.begin()));
   const auto add = [&](const char* kind, const char* xpath) {
     for (const pugi::xpath_node& found : domain.select_nodes(xpath))
       if (const int number = found.attribute().as_int(); number > 0)

@@ -74,6 +74,7 @@ TEST_CASE("CPUs: neither an overload nor a maintenance traps a VM, or wakes a ho
   world.run(10min);
   CHECK(world.migrations().empty());
   CHECK(world.wakes("new1") == 0);
+  CHECK(world.count("old1", ReasonCode::maintained_one_way) > 0);
 }
 
 TEST_CASE("CPUs: an operator may make a move without a way back, and is told so") {
@@ -96,10 +97,14 @@ TEST_CASE("CPUs: an update of one host does not keep its twin from being emptied
   world.pause();
   world.run(1min);
   const CpuId cpu = world.pool().vms.at(vm_id("a")).requirements.value().cpu.value();
-  world.give(input::Inspected{
-      {"old2"},
-      ports::Inspection{.capabilities = world.seen("old2").capabilities.last().value(),
-                        .fits = {{cpu, ports::CpuFit::superset}}}});
+  ports::Inspection richer{.capabilities = world.seen("old2").capabilities.last().value(),
+                           .fits = {{cpu, ports::CpuFit::superset}}};
+  ports::Inspection only_more_names = richer;
+  only_more_names.capabilities.libvirt_version = 11'003'000;
+  world.give(input::Inspected{{"old2"}, only_more_names});
+  world.run(1s);
+  CHECK_FALSE(world.pool().is_one_way(world.seen("old2"), vm_id("a")));
+  world.give(input::Inspected{{"old2"}, richer});
   world.run(1s);
   REQUIRE(world.pool().is_one_way(world.seen("old2"), vm_id("a")));
   world.give(input::MaintenanceAsked{{"old1"}, true});

@@ -1,6 +1,7 @@
 // The budgets of a host: huge pages, NUMA nodes, and what only one VM can have.
 #include "actors/memory/ledger.h"
 #include "actors/policy/failover.h"
+#include "actors/pool/memory.h"
 #include "actors/views/explanation.h"
 #include "reactor/random.h"
 #include "tests/actors/requests.h"
@@ -35,8 +36,8 @@ std::optional<MemoryLayout> layout(std::int64_t nodes, std::int64_t ordinary, st
   return out;
 }
 
-std::string why_not(const MemoryLedger& ledger, std::int64_t ordinary, const Binding& binding) {
-  const auto why = ledger.why_not_bound(gib(ordinary), {&binding});
+std::string why_not(const MemoryLedger& ledger, const Binding& binding) {
+  const auto why = ledger.why_not_bound({&binding});
   return why ? why->detail : "";
 }
 
@@ -81,26 +82,33 @@ TEST_CASE("ledger: each size of huge pages has its own budget") {
   MemoryLedger ledger{gib(19), host};
   const Binding first = in_pages(7);
   ledger.book({}, {&first});
-  CHECK(why_not(ledger, 0, in_pages(3, kSmallPages)).empty());
-  CHECK(why_not(ledger, 0, in_pages(4, kSmallPages)) == "huge pages of 2 MiB");
-  CHECK(why_not(ledger, 0, in_pages(4, kLargePages)).empty());
-  CHECK(why_not(ledger, 0, in_pages(5, kLargePages)) == "huge pages of 1 GiB");
+  CHECK(why_not(ledger, in_pages(3, kSmallPages)).empty());
+  CHECK(why_not(ledger, in_pages(4, kSmallPages)) == "huge pages of 2 MiB");
+  CHECK(why_not(ledger, in_pages(4, kLargePages)).empty());
+  CHECK(why_not(ledger, in_pages(5, kLargePages)) == "huge pages of 1 GiB");
   CHECK(ledger.fits(gib(19)));
   CHECK_FALSE(ledger.fits(gib(20)));
   ledger.release({}, {&first});
-  CHECK(why_not(ledger, 0, in_pages(10)).empty());
+  CHECK(why_not(ledger, in_pages(10)).empty());
 }
 
-TEST_CASE("ledger: a NUMA node keeps its share of the reserve, and of the VMs on any node") {
-  const auto host = layout(2, 32, 0);
+TEST_CASE("ledger: a NUMA node keeps its share of the reserve, and what was measured there") {
+  auto host = layout(2, 32, 0);
   MemoryLedger ledger{gib(60), host};
-  CHECK(why_not(ledger, 30, on_nodes(30, {0})).empty());
-  CHECK(why_not(ledger, 31, on_nodes(31, {0})) == "memory on NUMA node 0");
-  CHECK(why_not(ledger, 1, on_nodes(1, {2})) == "memory on NUMA node 2");
-  ledger.book(gib(20));
-  CHECK(why_not(ledger, 20, on_nodes(20, {1})).empty());
-  CHECK(why_not(ledger, 21, on_nodes(21, {1})) == "memory on NUMA node 1");
-  CHECK(why_not(ledger, 40, on_nodes(40, {0, 1})).empty());
+  CHECK(why_not(ledger, on_nodes(30, {0})).empty());
+  CHECK(why_not(ledger, on_nodes(31, {0})) == "memory on NUMA node 0");
+  CHECK(why_not(ledger, on_nodes(1, {2})) == "memory on NUMA node 2");
+  host->pools[0].taken = gib(18);
+  host->pools[1].taken = gib(7);
+  CHECK(why_not(ledger, on_nodes(30, {0})).empty());  // those VMs have left since
+  const Binding resident = on_nodes(8, {1});          // it has touched 5 GiB
+  *host = without_bound_vms(*host, {{&resident, gib(5)}});
+  ledger.book(gib(28), {&resident});
+  CHECK(why_not(ledger, on_nodes(12, {0})).empty());
+  CHECK(why_not(ledger, on_nodes(13, {0})) == "memory on NUMA node 0");
+  CHECK(why_not(ledger, on_nodes(20, {1})).empty());
+  CHECK(why_not(ledger, on_nodes(21, {1})) == "memory on NUMA node 1");
+  CHECK(why_not(ledger, on_nodes(40, {0, 1})).empty());
 }
 
 TEST_CASE("ledger: a full node stops VMs that are bound to it, or to a part of it, and no other") {
@@ -108,11 +116,11 @@ TEST_CASE("ledger: a full node stops VMs that are bound to it, or to a part of i
   MemoryLedger ledger{gib(40), host};
   const Binding wide = on_nodes(18, {0, 1}), pages = in_pages(2, {}, {3});
   ledger.book(gib(18), {&wide, &pages});
-  CHECK(why_not(ledger, 1, on_nodes(1, {0})).empty());
-  CHECK(why_not(ledger, 3, on_nodes(3, {0})) == "memory on NUMA node 0");
-  CHECK(why_not(ledger, 10, on_nodes(10, {2})).empty());
-  CHECK(why_not(ledger, 0, in_pages(1, {}, {3})) == "huge pages of 2 MiB on NUMA node 3");
-  CHECK(why_not(ledger, 0, in_pages(6)).empty());
+  CHECK(why_not(ledger, on_nodes(1, {0})).empty());
+  CHECK(why_not(ledger, on_nodes(3, {0})) == "memory on NUMA node 0");
+  CHECK(why_not(ledger, on_nodes(10, {2})).empty());
+  CHECK(why_not(ledger, in_pages(1, {}, {3})) == "huge pages of 2 MiB on NUMA node 3");
+  CHECK(why_not(ledger, in_pages(6)).empty());
   CHECK(ledger.fits(gib(22)));
   const Binding large = on_nodes(12, {2});
   CHECK(ledger.lack(gib(12), {&large}) == gib(2));
@@ -123,9 +131,9 @@ TEST_CASE("ledger: a pinned core belongs to one VM, also if the host's layout is
   MemoryLedger ledger{gib(10), unknown};
   const Binding first{.exclusive = {"core 2", "core 3"}};
   ledger.book(gib(1), {&first});
-  CHECK(why_not(ledger, 1, {.exclusive = {"core 3", "core 4"}}) == "core 3");
-  CHECK(why_not(ledger, 1, {.exclusive = {"core 4"}}).empty());
-  CHECK(why_not(ledger, 1, on_nodes(1, {5})).empty());
+  CHECK(why_not(ledger, {.exclusive = {"core 3", "core 4"}}) == "core 3");
+  CHECK(why_not(ledger, {.exclusive = {"core 4"}}).empty());
+  CHECK(why_not(ledger, on_nodes(1, {5})).empty());
 }
 
 TEST_CASE("budgets: a host's huge pages are not given to an ordinary VM") {
@@ -168,6 +176,55 @@ TEST_CASE("budgets: two VMs share a host only if their NUMA nodes have room") {
     CHECK(world.sim().totals().sla.killed == 0);
     if (node == 0) CHECK(explained(world, "a").find("NUMA node 0") != std::string::npos);
   }
+}
+
+TEST_CASE("budgets: a bound VM does not move to a node that an unbound VM has filled") {
+  for (const std::int64_t node : {0, 1}) {
+    World world = hosts_with({0, 0});
+    add(world, "unbound", "h1", 6, {});  // the simulated Linux puts it on node 0
+    add(world, "bound", "h2", 6, on_nodes(6, {node}));
+    world.run(1s);
+    world.pause();
+    world.run(1min);
+    const bool fits = !world.pool().misfit(world.seen("h1"), vm_id("bound"), Motive::asked);
+    CHECK(fits == (node == 1));
+  }
+}
+
+TEST_CASE("budgets: an unbound VM on its way cannot take the node of a bound VM that follows it") {
+  World world = hosts_with({0, 0, 0});
+  add(world, "unbound", "h1", 6, {});
+  add(world, "bound", "h2", 6, on_nodes(6, {0}));
+  add(world, "small", "h3", 1, {});
+  world.run(15s);
+  for (const char* vm : {"unbound", "bound"})
+    world.give(input::MoveAsked{vm_id(vm), {"h3"}});
+  REQUIRE(
+      world.run_until([&] { return world.count("bound", ReasonCode::budget_does_not_fit) > 0; }));
+  CHECK(world.place("unbound") == "h3");
+  CHECK(world.place("bound") == "h2");
+  CHECK(world.sim().totals().sla.killed == 0);
+}
+
+TEST_CASE("budgets: a VM in huge pages takes no memory from the guests with balloons") {
+  Settings settings{.reclaim = true};
+  settings.hosts.push_back({.name = {"h1"}});
+  World world{settings};
+  world.hardware("h1").layout = layout(1, 6, 10);
+  world.define({.name = "pages",
+                .on = {"h1"},
+                .memory = gib(10),
+                .balloon = drivers::sim::BalloonModel::none,
+                .binding = in_pages(10)});
+  for (const char* vm : {"pages", "a", "b", "c"})
+    world.add(vm, "h1", 20);
+  world.run(20min);
+  Kib given;
+  for (const char* vm : {"a", "b", "c"})
+    given += given_to(world.pool(), vm_id(vm));
+  REQUIRE(given < gib(6));
+  CHECK(given > gib(9) / 2);
+  CHECK(memory_to_admit(world.pool(), world.seen("h1")) > gib(5));
 }
 
 TEST_CASE("budgets: the simulated Linux kills a VM when a bound node is full") {
@@ -254,9 +311,10 @@ TEST_CASE("budgets: under random loads, no VM is killed, and no migration fails 
     for (std::int64_t n = 0; n < 12; ++n) {
       const std::int64_t host = n / 2 + 1;
       const bool in_huge_pages = host <= 4 && n % 2 == 0 && random.between(0, 1) == 1;
-      const std::int64_t size = random.between(1, 4);
-      add(world, "vm" + std::to_string(n), "h" + std::to_string(host), size,
-          in_huge_pages ? in_pages(size) : on_nodes(size, {n % 2}));
+      const std::int64_t size = random.between(1, 3);
+      std::optional binding = in_huge_pages ? in_pages(size) : on_nodes(size, {n % 2});
+      if (n % 2 == 1 && random.between(0, 1) == 1) binding.reset();
+      add(world, "vm" + std::to_string(n), "h" + std::to_string(host), size, binding);
     }
     for (int round = 0; round < 8; ++round) {
       world.load("vm" + std::to_string(random.between(0, 11)), random.between(0, 1) * 800 + 20);

@@ -51,6 +51,23 @@ TEST_CASE("failover: if the chosen host does not wake, another one takes the VM"
   CHECK(pool.places() == "a2c3");
 }
 
+TEST_CASE("failover: a VM restarts on its own kind of CPU, even if it must share a core") {
+  Scenario scenario = ServerPool::scenario(OnFailure::restart, {});
+  scenario.hosts.pop_back();
+  for (HostModel& host : scenario.hosts) {
+    host.memory = {(host.plan.name.text == "h3" ? 20 : 10) << 20};
+    host.cpu_generation = host.plan.name.text == "h2" ? 2 : 1;
+  }
+  scenario.settings.hosts.pop_back();
+  scenario.vms[1].on = {"h2"};  // the fullest host, which nemuri would otherwise prefer
+  for (VmModel& vm : scenario.vms)
+    vm.binding = actors::ports::Binding{.exclusive = {"core 2"}};
+  ServerPool pool{scenario};
+  pool.fail(FaultKind::host_dead, "h1");
+  pool.wait_for(ReasonCode::repair_done);
+  CHECK(pool.places() == "a3b2c3");
+}
+
 TEST_CASE("failover: a pause holds it up") {
   ServerPool pool{OnFailure::restart};
   pool.run.controller().command(

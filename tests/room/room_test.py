@@ -187,7 +187,7 @@ class Room(unittest.TestCase):
         self.assertRegex(report, r"warning \(way_back\): vm1 -> srv1")
         self.assertRegex(report, "QEMU is older than 10.* on: srv2")
         self.assertIn("1 of 2 hosts could sleep instead of 0", report)
-        type(self).common_cpu = re.search("(?m)^ +(virt-xml .*)", report)[1]
+        type(self).common_cpu = "; ".join(re.findall("(?m)^ +(virt-xml .*)", report))
 
     def test_3_then_host_model_moves_both_ways_and_host_passthrough_stays(self):
         on("srv1", quick_start(4))

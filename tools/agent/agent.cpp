@@ -8,6 +8,7 @@
 #include "drivers/redis/wire.h"
 #include "tools/agent/autostart.h"
 #include "tools/agent/cpu_power.h"
+#include "tools/agent/hardware.h"
 #include "tools/agent/host_facts.h"
 #include "tools/agent/incoming.h"
 #include "tools/agent/membership.h"
@@ -73,6 +74,7 @@ Agent::Agent(reactor::Loop& loop, AgentSettings settings, const drivers::redis::
   info_.capacity = size.capacity;
   if (size.cores > 0) info_.cores = size.cores;
   info_.memory = size.memory;
+  layout_ = read_memory_layout(settings_);
   info_.address = settings_.address;
   info_.migration_address = settings_.migration_address;
   info_.version = settings_.version;
@@ -144,6 +146,7 @@ actors::ports::HostFacts Agent::facts() const {
   auto facts = read_host_facts(settings_);
   facts.machine = machine_;
   facts.services = services_;
+  facts.memory_layout = layout_;
   if (!lost_mounts_.empty()) facts.lost_mounts = lost_mounts_;
   if (auto mounts = lockless_mounts(settings_); !mounts.empty())
     facts.lockless_mounts = std::move(mounts);
@@ -177,7 +180,15 @@ void Agent::have_sample(HostSample sample) {
   look_at_inventory_if_due();
   if (!info_.uses.empty() && sample.seq % (kUsesEvery * watch_.stretch()) == 0) look_at_inventory();
   if (sample.seq % kMountsEvery == 1) look_at_mounts();
+  if (sample.seq % actors::ports::kLayoutEvery == 0) look_at_nodes();
   notice_foreign_sleep();
+}
+
+void Agent::look_at_nodes() {
+  auto now = read_memory_layout(settings_);
+  if (!now || (layout_ && is_about_the_same(*now, *layout_))) return;
+  layout_ = std::move(now);
+  renew_info();
 }
 
 void Agent::look_at_mounts() {

@@ -51,6 +51,7 @@ class Agent {
   void look_at_inventory_if_due();
   void have_sample(actors::ports::HostSample sample);
   void look_at_mounts();
+  void look_at_nodes();
   void notice_foreign_sleep();
 
   void heard(const ReceivedCommand& heard);
@@ -95,6 +96,7 @@ class Agent {
   DomainWatch domains_;
   Balloons balloons_{loop_, settings_, libvirt_, [this](const auto& vm) { domains_.touch(vm); }};
   DirtyMeters dirty_meters_{loop_, libvirt_};
+  std::optional<actors::ports::MemoryLayout> layout_;  ///< as last reported
   HugePages huge_pages_{loop_, settings_};
   Sleeper sleeper_;
   Outbox outbox_;

@@ -9,6 +9,7 @@
 #include "drivers/os/private_files.h"
 #include "drivers/pause_mark.h"
 #include "tools/agent/files.h"
+#include "tools/agent/hardware.h"
 #include "tools/agent/host_reader.h"
 
 namespace tools::agent {
@@ -78,7 +79,9 @@ Balloons::Balloons(reactor::Loop& loop, const AgentSettings& settings, LocalLibv
       changed_(std::move(changed)),
       state_dir_(settings.state_dir),
       khugepaged_(settings.cgroup.empty() ? settings.sys + kMaxPtesNone : ""),
-      ram_(read_size(settings).memory) {
+      ram_(read_size(settings).memory),
+      huge_pages_(
+          read_memory_layout(settings).value_or(actors::ports::MemoryLayout{}).huge_pages()) {
   for (const std::string& name : names_in(state_dir_))
     if (name.starts_with(kPausedMark))
       if (const auto vm = actors::VmId::parse(name.substr(kPausedMark.size()))) paused_.insert(*vm);
@@ -94,7 +97,8 @@ void Balloons::take(const HostCounters& host, const DomainList& domains) {
     if (is_marked && domain.runs && !busy_.contains({domain.vm, MemoryAction::Kind::pause}))
       carry_out({{MemoryAction::Kind::end_pause, domain.vm}});
   }
-  carry_out(manager_.step(loop_.now(), {ram_, ram_ - host.memory, host.free_swap}, guests));
+  carry_out(
+      manager_.step(loop_.now(), {ram_ - huge_pages_, ram_ - host.memory, host.free_swap}, guests));
   if (!khugepaged_.empty() && manager_.had_a_plan() && manager_.has_balloons()) keep_holes_open();
 }
 

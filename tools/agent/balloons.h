@@ -36,7 +36,7 @@ class Balloons {
   const std::function<void(const actors::VmId&)> changed_;
   const std::string state_dir_;
   std::string khugepaged_;  ///< the file for keep_holes_open(); empty: nothing to do
-  const actors::Kib ram_;
+  const actors::Kib ram_, huge_pages_;
   actors::agent::MemoryManager manager_;
   std::set<actors::VmId> paused_;
   std::set<std::pair<actors::VmId, actors::agent::MemoryAction::Kind>> busy_;  ///< calls that run

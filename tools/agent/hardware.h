@@ -6,13 +6,13 @@
 #include <string_view>
 
 #include "actors/ports/binding.h"
+#include "tools/agent/agent_settings.h"
 
 namespace tools::agent {
 
-/// Reads the NUMA nodes and their huge pages from these mounts of proc and sysfs. None: Linux tells
-/// no size. Source: Linux, Documentation/admin-guide/mm/hugetlbpage.rst.
-std::optional<actors::ports::MemoryLayout> read_memory_layout(const std::string& proc,
-                                                              const std::string& sys);
+/// Reads the NUMA nodes and their huge pages. None: Linux tells no size, or the agent measures only
+/// a cgroup. Source: Linux, Documentation/admin-guide/mm/hugetlbpage.rst.
+std::optional<actors::ports::MemoryLayout> read_memory_layout(const AgentSettings& settings);
 
 /// Returns vendor, family, model and stepping from the start of /proc/cpuinfo, such as
 /// "GenuineIntel 6/85/7". The stepping counts, because it is all that tells Skylake from Cascade

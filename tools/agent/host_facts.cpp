@@ -262,8 +262,6 @@ HostFacts read_host_facts(const AgentSettings& settings) {
   facts.addresses = drivers::os::source_addresses();
   facts.clock = clock_state();
   facts.cpu_kind = read_cpu_kind(settings.proc);
-  if (settings.cgroup.empty())
-    facts.memory_layout = read_memory_layout(settings.proc, settings.sys);
   facts.duties = other_duties(settings);
   if (const auto conf = read_file(settings.qemu_conf)) read_qemu_conf(*conf, facts);
   for (const char* folder : {"storage", "qemu/networks"})

@@ -12,6 +12,7 @@ namespace doctor {
 
 namespace {
 
+using actors::Kib;
 using actors::ports::CpuFit;
 using actors::ports::GuestCpu;
 
@@ -68,6 +69,12 @@ std::vector<PackedHost> packed_hosts(const PoolSeen& pool, const actors::Setting
   return out;
 }
 
+std::optional<actors::ports::Binding> binding_of(const PoolSeen& pool, const Row& row) {
+  const auto& vms = std::ranges::find(pool.hosts, row.on, &HostSeen::host)->inspection.vms;
+  const auto found = std::ranges::find(vms, row.vm, &actors::ports::VmRequirements::vm);
+  return found == vms.end() ? std::nullopt : found->binding;
+}
+
 // Obstacles other than the CPU stay. With `by_cpu`, the CPU counts, too.
 std::vector<PackedVm> packed_vms(const PoolSeen& pool, const std::vector<Row>& rows,
                                  const actors::Settings& settings,
@@ -81,7 +88,8 @@ std::vector<PackedVm> packed_vms(const PoolSeen& pool, const std::vector<Row>& r
     const auto known = std::ranges::find(status.vms, row.vm, &actors::api::VmStatus::id);
     if (known == status.vms.end()) continue;
     PackedVm& vm = out.emplace_back();
-    vm.need = {known->cpu.value_or(actors::Mcores{}), known->max_memory + settings.vm_overhead};
+    const Kib memory = ordinary_part(known->max_memory, binding_of(pool, row));
+    vm.need = {known->cpu.value_or(actors::Mcores{}), memory + settings.vm_overhead};
     for (std::size_t place = 0; place < row.cells.size(); ++place) {
       const bool is_barred =
           std::ranges::any_of(row.cells[place].findings, is_other_obstacle) ||
@@ -139,10 +147,12 @@ std::optional<std::string> advice_on_cpus(const PoolSeen& pool, const std::vecto
            "\n  fix: none, because libvirt finds no CPU model that all hosts can run, as with "
            "Intel "
            "and AMD; nemuri packs each kind of host by itself";
+  // The first command removes the features of an earlier model, which the second would keep.
   out += fmt::format(
       "\n  all hosts can run the model {}"
-      "\n  fix: type this for each VM, then shut the VM down and start it (a reboot in the guest "
-      "is not enough):"
+      "\n  fix: type these two lines for each VM, then shut the VM down and start it (a reboot in "
+      "the guest is not enough):"
+      "\n    virt-xml --connect \"$(nemuri uri)\" VM --edit --cpu host-model"
       "\n    virt-xml --connect \"$(nemuri uri)\" VM --edit --cpu {}",
       drivers::xml::model_name(*common), drivers::xml::virt_xml_option(*common).value_or(""));
   if (status) out += "\n  then: " + saving_text(pool, rows, settings, *status);
