@@ -71,6 +71,7 @@ endmacro()
 find_modules(UV libuv)
 find_modules(HIREDIS hiredis)
 find_modules(LIBVIRT libvirt libvirt-qemu)
+find_modules(GNUTLS gnutls)
 find_modules(ZLIB zlib)
 find_modules(SYSTEMD libsystemd)
 find_modules(PUGIXML pugixml)
@@ -168,6 +169,7 @@ nemuri_library(drivers_openstack drivers/openstack actors drivers_http drivers_y
 nemuri_library(drivers_power drivers/power actors drivers_os drivers_http with::pugixml)
 nemuri_library(agent tools/agent actors_agent drivers_redis drivers_xml
                PkgConfig::LIBVIRT PkgConfig::SYSTEMD)
+target_link_libraries(agent PRIVATE PkgConfig::GNUTLS)
 # With -O2, g++ takes the copy of a Result that holds an Error for a read of its unset value.
 foreach(library agent drivers_openstack)
   target_compile_options(${library} PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)

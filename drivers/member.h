@@ -24,13 +24,18 @@ namespace drivers {
 /// that a guest that breaks into its QEMU gets no access to libvirt.
 inline constexpr const char* kMigrationPeer = "migration.nemuri.invalid";
 
+/// The certificate with which a host signs those of its QEMUs (tools/agent/migration_tls.h).
+inline constexpr const char* kQemuIssuer = "qemu-issuer.pem";
+/// The file of the access list with the hosts whose crypto policy forbids RSA key exchange.
+inline constexpr const char* kWithoutRsa = "without-rsa";
+
 /// What a host has reported when it joined. An empty text: the host has no such thing.
 struct Member {
   std::string address, migration_address;
   std::string mac, broadcast;  ///< of the network card that can wake it
   std::string bmc;             ///< the address of its BMC
   std::string public_key;      ///< PEM
-  std::string qemu_key;        ///< PEM; the public key of its QEMUs
+  std::string qemu_key;        ///< PEM; the first key of its QEMUs, which an older agent keeps
   bool has_s3 = false;
 
   friend bool operator==(const Member&, const Member&) = default;
@@ -63,8 +68,9 @@ using PkiFiles = std::vector<PkiFile>;
 struct AccessList {
   /// Changes whenever the list does.
   std::string revision;
-  /// The authorities and their lists of revoked keys, and three lists with an entry on each line:
-  /// `controllers` and `hosts` have addresses, and `names` has those of their certificates.
+  /// The authorities and their lists of revoked keys, and four lists with an entry on each line:
+  /// `controllers` and `hosts` have addresses, `names` has those of their certificates, and
+  /// kWithoutRsa.
   PkiFiles files;
   static void fields(auto& archive, auto& self) {
     archive("revision", self.revision)("files", self.files);

@@ -67,7 +67,7 @@ forbid tools/sim/planners '#include "(drivers|tools)/' 'planners see what a poli
 forbid . '#include <(CLI|spdlog)/' 'slow to compile: use tools/cli/command_line or drivers/os/log.h' \
   '^./(tools/(agent|cli)/command_line/|drivers/os/log.cpp|tests/|build)'
 forbid tools/agent '#include "drivers/' 'an agent loads no more than it needs' \
-  '"drivers/(redis/|xml/|pki/|os/|member\.h|libvirt_objects\.h|job_lock\.h|pause_mark\.h)'
+  '"drivers/(redis/|xml/|pki/|net/|os/|member\.h|libvirt_objects\.h|job_lock\.h|pause_mark\.h)'
 for driver in redis archive libvirt gateway local power energy web os config xml yaml pki net http openstack; do
   forbid drivers/$driver '#include "drivers/' \
     'drivers do not know one another (xml, yaml and pki are pure, os runs commands, net and http connect)' \

@@ -122,6 +122,10 @@ ROW(other_machine,
     "left alone: its agent and the libvirt at {detail} are on different machines; check its "
     "libvirt_uri in conf.yaml, `host` and `address` in its agent.ini, and that no second agent "
     "has its name"),
+ROW(tls_fails,
+    "no VM can move to or from it, because TLS does not work for its QEMU: {detail}; check its "
+    "clock, its crypto policy and /etc/pki/qemu"),
+ROW(tls_works, "TLS works for its QEMU again"),
 ROW(provides_services,
     "stays awake, because other machines need it: {detail}; to let it sleep anyway, write "
     "may_sleep: true for this host in conf.yaml, unless it runs the controller"),

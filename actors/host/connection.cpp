@@ -68,6 +68,14 @@ bool HostActor::is_foreign(const ports::HostInfo& info, Instant now, Instant lea
          (info_ && has_vms && info.address != info_->address);
 }
 
+namespace {
+
+std::optional<std::string> tls_fault(const ports::HostInfo& info) {
+  return info.facts && info.facts->tls ? info.facts->tls->fault : std::nullopt;
+}
+
+}  // namespace
+
 // A host that was suspended continues its old boot. A new boot means that it lost its memory. Calls
 // to a sleeping host would only hang.
 void HostActor::take(const HostContext& context, const ports::HostInfo& info) {
@@ -79,6 +87,10 @@ void HostActor::take(const HostContext& context, const ports::HostInfo& info) {
   const bool was_down = state() == HostState::asleep || state() == HostState::waking;
   if (was_down && info_ && info_->boot != info.boot && !profile_.powers_off() && !in_maintenance())
     report(context, {ReasonCode::booted_instead});
+  const auto fault = tls_fault(info);
+  if (context.settings.migration.tls && fault != (info_ ? tls_fault(*info_) : std::nullopt))
+    report(context, fault ? Reason{.code = ReasonCode::tls_fails, .detail = in_quotes(*fault)}
+                          : Reason{ReasonCode::tls_works});
   const bool first = !std::exchange(info_, info);
   if (record_.is_dead()) info_->vms.clear();  // Redis still has its last report
   const bool could_sleep = may_sleep();

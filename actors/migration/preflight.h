@@ -84,6 +84,7 @@ struct Move {
   bool is_paused = false;              ///< its agent has paused the VM
   std::vector<std::string> allowed{};  ///< VmRule::allow of the VM's rules
   bool by_manager = false;  ///< another manager migrates the VM, and prepares the target for it
+  bool wants_tls = true;    ///< the setting `migration.tls`
 };
 
 /// All findings, the most severe first.
@@ -108,6 +109,15 @@ ports::MigrationMode safe_mode(const Move& move);
 
 /// True if QEMU can send the VM over several connections (multifd) in this mode.
 bool allows_streams(const Move& move, ports::MigrationMode mode);
+
+/// True if the migration uses TLS 1.3, and QEMU would crash when GnuTLS renews the key of the main
+/// connection (libvirt.md §8). Memory that is copied more than once must then use other streams.
+bool may_crash_at_rekey(const Move& move);
+
+/// The ports of this host that a source's agent should try before a migration. Empty: the host has
+/// not joined, so nemuri does not know its set-up.
+std::vector<ports::TcpPort> ports_to_check(const ports::HostInfo& target,
+                                           std::string_view libvirt_uri);
 
 /// 8'005'000 gives "8.5.0".
 std::string version_text(std::int64_t number);

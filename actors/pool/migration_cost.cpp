@@ -111,9 +111,16 @@ bool sharing_pays(const Transfer& transfer, Mcores cpu, Mcores lack, std::int64_
 
 // With streams and postcopy together, the target allocates even the pages that the guest does not
 // have. That would fill a balloon.
+//
+// Where QEMU may crash at a rekey, a migration that copies first is a precopy with at least two
+// streams. Its memory then avoids the main connection, however many passes it takes.
 ports::MigrationMethod method_for(const Pool& pool, const VmId& vm, const Host& target,
                                   MigrationMode mode) {
+  const auto move = pool.move_to(target, vm);
+  const bool needs_streams = mode != MigrationMode::postcopy && move && may_crash_at_rekey(*move);
+  if (needs_streams) mode = MigrationMode::precopy;
   ports::MigrationMethod out{mode};
+  if (needs_streams) out.streams = 2;
   if (waits_for_memory(pool.vms.at(vm))) out.paused = true;
   const Transfer transfer = transfer_of(pool, vm, &target);
   if (!transfer.is_tuned) return out;
@@ -121,11 +128,11 @@ ports::MigrationMethod method_for(const Pool& pool, const VmId& vm, const Host& 
     out.throttle_pct = std::clamp(throttle_pct(transfer), kMinThrottlePct, kMaxFirstThrottlePct);
   const Vm& known = pool.vms.at(vm);
   const bool may_grow = may_be_postcopy(mode) && transfer.memory < known.max_memory;
-  const auto move = pool.move_to(target, vm);
   const Host& source = pool.hosts.at(known.actor.host());
   if (const auto mbit = link_mbit(source, target);
       mbit && move && !may_grow && !known.qemu_differs && allows_streams(*move, mode))
-    out.streams = std::min((*mbit - 1) / stream_mbit(source, target) + 1, kMaxStreams);
+    out.streams =
+        std::clamp((*mbit - 1) / stream_mbit(source, target) + 1, out.streams, kMaxStreams);
   return out;
 }
 

@@ -408,7 +408,8 @@ std::optional<preflight::Move> Pool::move_to(const Host& target, const VmId& id)
       .mode = mode_of(id),
       .is_paused = waits_for_memory(vms.at(id)),
       .allowed = rules.allowed_for(id),
-      .by_manager = settings.manager.has_value()};
+      .by_manager = settings.manager.has_value(),
+      .wants_tls = settings.migration.tls};
 }
 
 bool Pool::index(const VmId& id) {

@@ -241,6 +241,26 @@ struct CpuPower {
   }
 };
 
+/// How the QEMUs of a host encrypt a migration that arrives. Source: tools/agent/migration_tls.h.
+enum class TlsKind {
+  rsa,    ///< TLS 1.2 with RSA key exchange, by a key that the host replaces each hour
+  tls12,  ///< TLS 1.2 with an ephemeral key. It uses TLS 1.2 as a source, too
+  tls13,  ///< TLS 1.3 with an ephemeral key, unless the source is `tls12`. QEMU may crash with it
+};
+constexpr auto names(TlsKind) {
+  return std::array{"rsa"sv, "tls12"sv, "tls13"sv};
+}
+
+struct MigrationTls {
+  TlsKind kind = TlsKind::rsa;
+  bool allows_rsa = true;              ///< its crypto policy lets it send a VM to an `rsa` host
+  std::optional<std::string> fault{};  ///< why a handshake with its own certificates fails
+  friend bool operator==(const MigrationTls&, const MigrationTls&) = default;
+  static void fields(auto& archive, auto& self) {
+    archive("kind", self.kind)("allows_rsa", self.allows_rsa)("fault", self.fault);
+  }
+};
+
 /// What only the host's agent can see.
 struct HostFacts {
   std::int64_t version = 2;  ///< from version 2, the agent answers probes
@@ -285,6 +305,8 @@ struct HostFacts {
   /// Shared mounts that the agent has seen, and that are gone or do not work, each with the cause.
   std::optional<std::map<std::string, std::string>> lost_mounts{};
   static constexpr std::size_t kMaxLostMounts = 16;
+  /// More about `migration_tls`. None: the agent is older, and its certificate is for `rsa`.
+  std::optional<MigrationTls> tls{};
   static void fields(auto& archive, auto& self) {
     archive("v", self.version)("userfaultfd", self.userfaultfd)("qemu_user", self.qemu_user);
     archive("first_port", self.first_port)("last_port", self.last_port);
@@ -297,6 +319,7 @@ struct HostFacts {
     archive("access_list", self.access_list)("lock_manager", self.lock_manager);
     archive("lockless_mounts", self.lockless_mounts)("cpu_power", self.cpu_power);
     archive("witnesses", self.witnesses)("lost_mounts", self.lost_mounts);
+    archive("tls", self.tls);
   }
   friend bool operator==(const HostFacts&, const HostFacts&) = default;
 };

@@ -159,6 +159,19 @@ inline constexpr std::size_t kMaxProbeBytes = 14 << 10;
 /// An agent answers a probe within this time, even if a mount hangs.
 inline constexpr reactor::Duration kProbeTimeout{5'000};
 
+/// libvirt's port for TLS.
+inline constexpr std::int64_t kLibvirtPort = 16'514;
+
+/// A port of another host, to which the source of a migration connects.
+struct TcpPort {
+  std::string address;
+  std::int64_t port = 0;
+  friend auto operator<=>(const TcpPort&, const TcpPort&) = default;
+  static void fields(auto& archive, auto& self) {
+    archive("address", self.address)("port", self.port);
+  }
+};
+
 /// A question to an agent. It names either a VM or resources.
 struct Probe {
   std::string id;                     ///< the answer repeats it
@@ -166,9 +179,10 @@ struct Probe {
   std::vector<Resource> resources{};  ///< asks for these resources
   /// Asks for their backing files, which libvirt adds to a definition only when the VM starts.
   std::optional<bool> backing_files{};
+  std::optional<std::vector<TcpPort>> ports{};  ///< asks whether a firewall closes one of these
   static void fields(auto& archive, auto& self) {
     archive("id", self.id)("vm", self.vm)("resources", self.resources);
-    archive("backing_files", self.backing_files);
+    archive("backing_files", self.backing_files)("ports", self.ports);
   }
 };
 
@@ -182,9 +196,10 @@ struct ProbeResult {
   std::vector<VmUse> uses{};               ///< for a VM
   /// Why the host cannot install the pool's current access list. None: it has this list.
   std::optional<std::string> outdated{};
+  std::optional<std::vector<TcpPort>> closed_ports{};  ///< those of Probe::ports that are closed
   static void fields(auto& archive, auto& self) {
     archive("id", self.id)("resources", self.resources)("unmovable", self.unmovable);
-    archive("uses", self.uses)("outdated", self.outdated);
+    archive("uses", self.uses)("outdated", self.outdated)("closed_ports", self.closed_ports);
   }
 };
 

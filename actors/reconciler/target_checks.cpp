@@ -11,6 +11,14 @@ namespace {
 
 constexpr Duration kProbeAgain{500};
 
+std::optional<std::vector<ports::TcpPort>> ports_of(const Pool& pool, const HostId& target) {
+  const Host& host = pool.hosts.at(target);
+  if (!host.actor.info()) return std::nullopt;
+  auto out = preflight::ports_to_check(*host.actor.info(), pool.libvirt_uri(host));
+  if (out.empty()) return std::nullopt;
+  return out;
+}
+
 }  // namespace
 
 std::optional<TargetChecks::Passed> TargetChecks::check(const VmId& vm) {
@@ -49,7 +57,7 @@ void TargetChecks::end_tick() {
 std::optional<TargetChecks::Verdict> TargetChecks::advance(Check& check) {
   if (context_.now >= check.restart_at) {
     check.at_source = check.at_target = std::nullopt;
-    send(check, check.source, {.id = {}, .vm = check.vm});
+    send(check, check.source, {.id = {}, .vm = check.vm, .ports = ports_of(pool_, check.target)});
   }
   if (!check.probe.text.empty() || !check.at_source) return std::nullopt;
   auto move = pool_.move_to(pool_.hosts.at(check.target), check.vm);

@@ -9,7 +9,7 @@
 
 #include "actors/base/text.h"
 #include "drivers/libvirt/mapping.h"
-#include "drivers/libvirt/reach.h"
+#include "drivers/net/reach.h"
 
 namespace drivers::libvirt {
 
@@ -85,7 +85,7 @@ void be_quiet(void*, virErrorPtr) {}
 
 // Otherwise ssh would show a host's questions on our terminal, and send it what the operator types.
 std::string without_prompts(const std::string& uri) {
-  if (!is_ssh(uri)) return uri;
+  if (!net::is_ssh(uri)) return uri;
   return uri + (uri.find('?') == std::string::npos ? "?" : "&") + "no_tty=1";
 }
 
@@ -125,7 +125,8 @@ Result<Conn> connect(const std::string& uri, Owner owner) {
   if (!own.allowed()) return Error{Errc::unreachable, "connecting to " + uri + ": nemuri ends"};
   const auto error = [&] {
     return failed(Errc::unreachable, "connecting to " + uri, last_fault(),
-                  "is the host up, and does its libvirtd or virtproxyd listen there?");
+                  "is the host up, does its libvirtd or virtproxyd listen there, and is that port "
+                  "open in its firewall?");
   };
   Conn conn{virConnectOpen(without_prompts(uri).c_str())};
   if (conn.get() == nullptr) return error();

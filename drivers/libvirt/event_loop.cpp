@@ -14,7 +14,7 @@
 #include <mutex>
 #include <utility>
 
-#include "drivers/libvirt/reach.h"
+#include "drivers/net/reach.h"
 #include "drivers/os/log.h"
 #include "reactor/invariant.h"
 
@@ -62,7 +62,7 @@ Address address_of(const sockaddr* address, socklen_t size) {
 // Resolves the host name as libvirt will do.
 std::vector<Address> addresses_of(const std::string& uri) {
   std::vector<Address> out;
-  const auto endpoint = endpoint_of(uri);
+  const auto endpoint = net::endpoint_of(uri);
   addrinfo hints{}, *found = nullptr;
   hints.ai_socktype = SOCK_STREAM;
   if (!endpoint || getaddrinfo(endpoint->host.c_str(), endpoint->port.c_str(), &hints, &found) != 0)
@@ -97,7 +97,7 @@ OwnSockets::OwnSockets(Owner owner, const std::string& uri) {
   const std::lock_guard lock{mutex};
   connecting[owner] = std::move(to);
   owner_here = owner;
-  ssh_here = is_ssh(uri);
+  ssh_here = net::is_ssh(uri);
 }
 OwnSockets::~OwnSockets() {
   const std::lock_guard lock{mutex};

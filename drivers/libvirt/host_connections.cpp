@@ -87,11 +87,11 @@ void HostConnections::connect(const HostId& host) {
   link.state = State::connecting;
   link.looks = 0;
   link.early.clear();
-  const auto endpoint = endpoint_of(link.uri);
+  const auto endpoint = net::endpoint_of(link.uri);
   if (!endpoint) return look(host, link.attempt);
   reach_.ask(host.text, *endpoint, settings_.call_timeout,
-             [this, host, attempt = link.attempt](Echo echo) {
-               reached(host, attempt, echo == Echo::timeout);
+             [this, host, attempt = link.attempt](net::Echo echo) {
+               reached(host, attempt, echo == net::Echo::timeout);
              });
 }
 
@@ -99,7 +99,9 @@ void HostConnections::reached(const HostId& host, Owner attempt, bool silent) {
   Peer* link = current(host, attempt);
   if (link == nullptr) return;
   if (!silent) return look(host, attempt);
-  retry(host, *link, "connecting to " + link->uri + ": no answer at all: is the host up?");
+  retry(host, *link,
+        "connecting to " + link->uri +
+            ": its port does not answer: a firewall closes it, or the host is down");
 }
 
 // Lists the domains. The first time, this also connects.

@@ -22,7 +22,7 @@
 #include <vector>
 
 #include "drivers/libvirt/connection.h"
-#include "drivers/libvirt/reach.h"
+#include "drivers/net/reach.h"
 #include "drivers/settings.h"
 #include "reactor/thread_pool.h"
 
@@ -101,7 +101,7 @@ class HostConnections {
   LibvirtSettings settings_;
   Owner& last_owner_;
   HostConnectionEvents told_;
-  Reach reach_;
+  net::Reach reach_;
   std::map<actors::HostId, Peer> peers_;
   /// We do not reconnect to a host before this time, even if its URI changes.
   std::map<actors::HostId, reactor::Instant> cut_off_until_;

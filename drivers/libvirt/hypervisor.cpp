@@ -150,12 +150,12 @@ void Hypervisor::call_start(const HostId& host, std::function<Result<Unit>(const
 }
 
 void Hypervisor::ping(const HostId& host, const std::string& uri, Done<bool> done) {
-  const auto endpoint = endpoint_of(uri);
+  const auto endpoint = net::endpoint_of(uri);
   if (!endpoint)
     return scope_.post(
         [done] { done(Error{Errc::refused, "its libvirt_uri has no TCP address"}); });
-  reach_.ask(host.text, *endpoint, std::chrono::seconds{10}, [done](Echo echo) {
-    if (echo != Echo::unasked) return done(echo == Echo::answer);
+  reach_.ask(host.text, *endpoint, std::chrono::seconds{10}, [done](net::Echo echo) {
+    if (echo != net::Echo::unasked) return done(echo == net::Echo::answer);
     done(Error{Errc::unreachable, "this machine finds no way to its address"});
   });
 }
@@ -167,7 +167,8 @@ void Hypervisor::ping(const actors::ports::Witness& witness, Done<bool> done) {
   if (is_own || !reactor::is_ipv4(witness.address) || witness.address.starts_with("127."))
     return scope_.post([done] { done(false); });
   reach_.ask(witness.address, {witness.address, std::to_string(witness.port)},
-             actors::ports::kWitnessTimeout, [done](Echo echo) { done(echo == Echo::answer); });
+             actors::ports::kWitnessTimeout,
+             [done](net::Echo echo) { done(echo == net::Echo::answer); });
 }
 
 void Hypervisor::look_up(const HostId& host, const VmId& vm, Done<DomainStatus> done) {

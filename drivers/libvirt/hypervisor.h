@@ -121,7 +121,7 @@ class Hypervisor final : public actors::ports::Hypervisor {
   std::map<actors::VmId, std::shared_ptr<OwnJob>> jobs_;
   std::map<actors::HostId, EventReader> readers_;
   std::set<std::pair<actors::HostId, actors::VmId>> awaited_removals_, unannounced_changes_;
-  Reach reach_;
+  net::Reach reach_;
   HostConnections peers_;
   ControlQueue lane_;
   reactor::ThreadPool migrate_pool_;

@@ -130,6 +130,7 @@ Result<Unit> Channel::connect(reactor::Loop& loop, const Destination& server) {
   const int failed = uv_tcp_connect(&connecting->request, tcp_.get(), &to.any, Connecting::done);
   if (failed != 0) return Error{Errc::refused, reason_of(failed)};
   static_cast<void>(connecting.release());
+  connecting_ = true;
   return Unit{};
 }
 
@@ -170,7 +171,12 @@ void Channel::set_reading(bool on) {
     uv_read_stop(stream_);
 }
 
+// firewalld rejects with ICMP's "administratively prohibited", which Linux reports in this way.
 void Channel::connected(int status) {
+  connecting_ = false;
+  if (status == UV_EHOSTUNREACH)
+    return events_.ended(reason_of(status) +
+                         ": a firewall closes the port, or the machine is down");
   written(status == 0 ? uv_read_start(stream_, give_buffer, read) : status);
 }
 

@@ -69,6 +69,8 @@ class Channel {
   std::size_t bytes_received() const { return received_; }  ///< so far, before decryption
   std::size_t bytes_unsent() const { return out_.size(); }
   bool is_writing() const { return busy_; }
+  /// True while the server has not answered the first packet of TCP.
+  bool is_connecting() const { return connecting_; }
 
  private:
   class Tls;
@@ -91,6 +93,7 @@ class Channel {
   std::unique_ptr<Tls> tls_;
   std::string out_;  ///< bytes for the other side
   std::size_t received_ = 0;
+  bool connecting_ = false;
   bool busy_ = true;  ///< connecting, or writing
 };
 

@@ -138,7 +138,8 @@ std::optional<std::string> Authority::issue(const Subject& subject, int days) co
   const auto owner = parse(PEM_read_bio_PUBKEY,
                            subject.owner_key.empty() ? subject.public_key : subject.owner_key);
   if (!own_key || !issuer || !their_key || !owner) return std::nullopt;
-  Extensions extensions{{NID_basic_constraints, "critical,CA:FALSE"},
+  Extensions extensions{{NID_basic_constraints,
+                         subject.is_issuer ? "critical,CA:TRUE,pathlen:0" : "critical,CA:FALSE"},
                         {NID_ext_key_usage, "serverAuth,clientAuth"},
                         {NID_subject_key_identifier, "hash"},
                         {NID_authority_key_identifier, "keyid"}};

@@ -1,4 +1,4 @@
-// Keys and X.509 certificates, all as PEM text. Keys are ECDSA P-256, except those for QEMU.
+// Keys and X.509 certificates, all as PEM text. Keys are ECDSA P-256, except some for QEMU.
 // Source: libvirt's kbase "TLS x509 certificate setup".
 #pragma once
 
@@ -26,6 +26,7 @@ struct Subject {
   /// The certificate is revoked together with this public key. Empty: with `public_key`.
   std::string owner_key{};
   std::string key_usage{};  ///< as in OpenSSL's configuration; empty: any
+  bool is_issuer = false;   ///< it may sign certificates, but none of further issuers
 };
 
 struct Authority {

@@ -321,8 +321,11 @@ void Connection::look() {
   }
   const Out& front = out_.front();
   const Duration limit = front.may_block + kAnswerLimit;
-  if (now - std::max(asked_, heard_) >= limit)
-    drop("no answer to " + front.name + " in " + std::to_string(limit.count()) + " ms");
+  if (now - std::max(asked_, heard_) < limit) return;
+  if (channel_->is_connecting())
+    return drop("port " + std::to_string(server_.port) +
+                " does not answer: a firewall closes it, or the machine is down");
+  drop("no answer to " + front.name + " in " + std::to_string(limit.count()) + " ms");
 }
 
 BlockingClient::BlockingClient(Endpoint endpoint)

@@ -78,6 +78,7 @@ bool good(const HostFacts& facts) {
                is_text(cpu->energy_preference) && is_text(cpu->idle_option) &&
                is_text(cpu->tuned_profile)))
     return false;
+  if (facts.tls && !is_text(facts.tls->fault.value_or(""))) return false;
   return facts.version >= 1 && is_text(facts.qemu_user) &&
          std::ranges::all_of(facts.duties, is_text) &&
          std::ranges::all_of(

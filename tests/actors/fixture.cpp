@@ -71,6 +71,10 @@ struct World::Run final : drivers::sim::AgentOutlet {
     void give(const HostId& host, const AgentCommand& command, Done<CommandId> answer) override {
       const HostQuirks& quirks = run.hosts[host];
       if (command.probe && command.probe->vm) run.probed[command.probe->id] = *command.probe->vm;
+      if (command.probe && command.probe->ports)
+        for (const TcpPort& port : *command.probe->ports)
+          if (std::ranges::count(quirks.closed_ports, port.port) > 0)
+            run.closed[command.probe->id].push_back(port);
       if (command.kind != CommandKind::suspend || !quirks.refuses)
         return CheckedPorts::give(host, command, answer);
       const CommandId id{run.models->store().next_id().text};
@@ -92,6 +96,8 @@ struct World::Run final : drivers::sim::AgentOutlet {
   }
   void reply(Reply reply) override {
     if (reply.probe) add_use(probed[reply.probe->id], reply.probe->uses);
+    if (reply.probe && closed.contains(reply.probe->id))
+      reply.probe->closed_ports = closed.at(reply.probe->id);
     models->store().reply(std::move(reply));
   }
   void add_use(const VmId& vm, std::vector<VmUse>& uses) {
@@ -100,6 +106,11 @@ struct World::Run final : drivers::sim::AgentOutlet {
   void write(HostInfo info) override {
     info.facts->duties = hosts[info.host].duties;
     info.facts->lockless_mounts = hosts[info.host].lockless_mounts;
+    if (const auto& tls = hosts[info.host].tls) {
+      info.facts->tls = tls;
+      info.facts->migration_tls = true;
+      info.facts->access_list = "1";
+    }
     for (auto& one : info.vms) {
       one.unmovable = vms[one.vm].unmovable;
       one.attachments.disks = vms[one.vm].disks;
@@ -149,7 +160,8 @@ struct World::Run final : drivers::sim::AgentOutlet {
   drivers::sim::Scenario scenario;
   std::map<HostId, HostQuirks> hosts;
   std::map<VmId, VmQuirks> vms;
-  std::map<std::string, VmId> probed;  ///< by the id of the probe
+  std::map<std::string, VmId> probed;                  ///< by the id of the probe
+  std::map<std::string, std::vector<TcpPort>> closed;  ///< the same
   reactor::VirtualLoop loop;
   Relay relay;
   std::optional<drivers::sim::Models> models;

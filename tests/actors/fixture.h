@@ -22,8 +22,10 @@ struct HostQuirks {
   std::vector<std::string> machines{"pc"};  ///< that its QEMU knows
   std::int64_t libvirt_version = 9'000'000;
   bool tells_power = true, answers_inspections = true;
-  actors::Duration start_takes = 2s;  ///< of a VM
-  bool loses_start_call = false;      ///< the connection of a start ends after 10 s
+  actors::Duration start_takes = 2s;               ///< of a VM
+  std::optional<actors::ports::MigrationTls> tls;  ///< with this, the host has joined
+  std::vector<std::int64_t> closed_ports;          ///< of other hosts, for this one
+  bool loses_start_call = false;                   ///< the connection of a start ends after 10 s
 };
 
 struct VmQuirks {

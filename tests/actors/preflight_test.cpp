@@ -88,6 +88,12 @@ ports::HostFacts& facts(Pair& p) {
   return *p.target_info.facts;
 }
 
+void encrypt(Pair& p, const ports::MigrationTls& source, const ports::MigrationTls& target) {
+  p.source_info.facts->migration_tls = facts(p).migration_tls = true;
+  p.source_info.facts->tls = source;
+  facts(p).tls = target;
+}
+
 const std::vector<Case> kCases{
     {"device", [](Pair& p) { blocker(p, BlockerKind::host_device); }, Check::device, Severity::no,
      "this"},
@@ -205,6 +211,18 @@ const std::vector<Case> kCases{
      Severity::no, "10.0.0.2 is on no interface of h2"},
     {"port silent", [](Pair& p) { p.silent_port = 49'215; }, Check::address, Severity::warning,
      "port 49215"},
+    {"libvirt's port closed",
+     [](Pair& p) {
+       p.target_info.address = "10.0.1.2";
+       p.at_source.closed_ports = {{{"10.0.1.2", 16'514}, {"10.0.0.3", 49'215}}};
+     },
+     Check::address, Severity::no, "port 16514 of h2 is closed for h1"},
+    {"TLS fails at the target", [](Pair& p) { encrypt(p, {}, {.fault = "expired"}); }, Check::qemu,
+     Severity::no, "expired"},
+    {"TLS fails at the source", [](Pair& p) { encrypt(p, {.fault = "expired"}, {}); }, Check::qemu,
+     Severity::no, "QEMU on h1"},
+    {"the source forbids RSA", [](Pair& p) { encrypt(p, {ports::TlsKind::tls13, false}, {}); },
+     Check::qemu, Severity::no, "h1 forbids RSA"},
     {"clock free", [](Pair& p) { facts(p).clock = ports::ClockState::free_running; }, Check::clock,
      Severity::warning, "not synchronized"},
     {"clock ahead", [](Pair& p) { p.ahead = Duration{1'500}; }, Check::clock, Severity::warning,
@@ -273,6 +291,34 @@ TEST_CASE("preflight: streams need equal QEMUs, and 10.1 if the migration may sw
   pair.target.qemu_version = pair.source.qemu_version = 10'001'000;
   CHECK(allows_streams(pair.move(), MigrationMode::automatic));
   CHECK_FALSE(allows_streams(pair.move(), MigrationMode::postcopy));
+}
+
+TEST_CASE("preflight: with TLS 1.3, a postcopy must end before GnuTLS renews its key") {
+  using enum ports::TlsKind;
+  Pair pair;
+  encrypt(pair, {tls13}, {tls13});
+  pair.vm.memory = {24 * kGib};
+  CHECK(safe_mode(pair.move()) == MigrationMode::postcopy);
+  pair.vm.memory = {25 * kGib};
+  CHECK(safe_mode(pair.move()) == MigrationMode::precopy);
+  preflight::Move plain = pair.move();
+  plain.wants_tls = false;
+  CHECK(safe_mode(plain) == MigrationMode::postcopy);
+  encrypt(pair, {tls12}, {tls13});
+  CHECK(safe_mode(pair.move()) == MigrationMode::postcopy);
+}
+
+TEST_CASE("preflight: no port is tried on which a QEMU may wait for its source") {
+  Pair pair;
+  pair.target_info.address = "10.0.1.2";
+  const auto tried = [&](const char* uri) {
+    return preflight::ports_to_check(pair.target_info, uri);
+  };
+  using Ports = std::vector<ports::TcpPort>;
+  facts(pair).access_list = "1";
+  CHECK(tried("qemu+tls://10.0.1.2/system") == Ports{{"10.0.1.2", 16'514}, {"10.0.0.2", 49'215}});
+  facts(pair).last_port = 49'153;
+  CHECK(tried("qemu+ssh://10.0.1.2/system").empty());
 }
 
 TEST_CASE("preflight: its own definition at the target: libvirt renews it") {

@@ -14,10 +14,10 @@ std::int64_t not_ready_alerts(const World& world) {
 }
 
 /// `a` runs on s1, and `b` on s2, which never sleeps.
-World packing_world() {
+World packing_world(Duration copy_takes = 2s) {
   Settings settings = pool_of(0, 2);
   settings.hosts[1].may_sleep = false;
-  World world{settings};
+  World world{settings, copy_takes};
   world.add("a", "s1");
   world.add("b", "s2");
   return world;
@@ -93,4 +93,42 @@ TEST_CASE("target check: precopy only to and from the host with another libvirt"
   REQUIRE(world.run_until([&] { return world.place("a") == "s2"; }));
   CHECK(world.migrations().at(2).call.method.mode == ports::MigrationMode::automatic);
   CHECK(world.count("a", ReasonCode::by_precopy) == 2);
+}
+
+TEST_CASE(
+    "target check: a firewall closes the ports for migrations: named, and no migration hangs") {
+  World world = packing_world();
+  world.host("s1").tls = world.host("s2").tls = ports::MigrationTls{};
+  world.host("s1").closed_ports = {ports::kLastPort};
+  REQUIRE(world.run_until([&] { return world.count("a", ReasonCode::target_rejected) > 0; }));
+  CHECK(world.pool().vms.at(vm_id("a")).last_error == "port 49152-49215 of s2 is closed for s1");
+  CHECK(world.migrations().empty());
+  world.host("s1").closed_ports.clear();
+  CHECK(world.run_until([&] { return world.place("a") == "s2"; }, 1h));
+  world.check_replays();
+}
+
+TEST_CASE(
+    "target check: with TLS 1.3, memory that may be copied twice avoids the main connection") {
+  using enum ports::TlsKind;
+  const auto method = [](ports::TlsKind source, ports::TlsKind target) {
+    World world = packing_world(20s);  // one stream fills such a link
+    world.host("s1").tls = ports::MigrationTls{source};
+    world.host("s2").tls = ports::MigrationTls{target};
+    REQUIRE(world.run_until([&] { return !world.migrations().empty(); }));
+    return world.migrations().front().call.method;
+  };
+  CHECK(method(tls13, tls13).mode == ports::MigrationMode::precopy);
+  CHECK(method(tls13, tls13).streams == 2);
+  CHECK(method(tls12, tls13).mode == ports::MigrationMode::automatic);
+  CHECK(method(rsa, rsa).streams == 1);
+}
+
+TEST_CASE("target check: the TLS of a host fails: the tail says why, and no VM moves") {
+  World world = packing_world();
+  world.host("s1").tls = ports::MigrationTls{};
+  world.host("s2").tls = ports::MigrationTls{.fault = "the certificate has expired"};
+  world.run(10min);
+  CHECK(world.count("s2", ReasonCode::tls_fails) == 1);
+  CHECK(world.migrations().empty());
 }

@@ -16,16 +16,33 @@ import tempfile
 import time
 import unittest
 
+from tls_migration import migrate
+
 NEMURI = os.environ["NEMURI"]
-SETUP_HOST = os.path.join(os.path.dirname(__file__), "../../tools/dist/setup-host")
+DIST = os.path.join(os.path.dirname(__file__), "../../tools/dist")
 PROGRAMS = {
-    "systemctl": 'echo "$*" >>$NEMURI_ROOT/calls; [ ! -e $NEMURI_ROOT/broken ] || { echo "no systemd" >&2; exit 1; }\n'
-                 'case "$*" in is-enabled*tls*) ;; is-*) exit 1; esac',
+    # Files in the host's folder steer it: `masked` lists units, and libvirtd does not start while the command in `fails` is true.
+    "systemctl": """cd $NEMURI_ROOT; echo "$*" >>calls
+        case "$*" in
+          restart*) [ ! -e broken ] || { echo "no systemd" >&2; exit 1; } ;;
+          enable*tls.socket) touch tls ;;
+          disable*tls.socket) rm tls ;;
+          is-enabled*tls.socket) [ -e tls ] ;;
+          is-enabled*virtqemud*) [ -e modular ] ;;
+          is-*) exit 1 ;;
+          "show -P LoadState"*) if grep -qsx "$4" masked; then echo masked; else echo loaded; fi ;;
+          stop*d.service) touch stopped ;;
+          start*d.service) ! { [ -e fails ] && sh fails; } && rm stopped ;;
+        esac""",
+    "virt-admin": "exit 1",
+    "journalctl": "echo its last error",
+    "ss": "cat $NEMURI_ROOT/listeners 2>/dev/null",
+    "ufw": "echo Status: inactive",
     "ethtool": 'echo "ethtool $*" >>$NEMURI_ROOT/calls; [ "$1" != eno1 ] || echo "Supports Wake-on: pumbg"',
     "ip": 'case "$*" in *route*) echo "x dev br0 src $ADDRESS uid 0";; *"to $ADDRESS") echo "3: br0 inet $ADDRESS/22 scope global";; esac',
     "ipmitool": 'echo "IP Address Source : DHCP"; echo "IP Address              : 127.0.9.9"',
     "virsh": '[ "$1" != --version ] || echo ${LIBVIRT:-9.0.0}',
-    "nft": 'case $2 in -) cat;; *) cat "$2";; esac >$NEMURI_ROOT/firewall',
+    "nft": 'case $1$2 in -c*) cat >/dev/null;; *) cat "$2" >$NEMURI_ROOT/firewall;; esac',
     "uname": "echo $NAME.example.org",
     "sysctl": "",
     "firewall-cmd": "exit 252",
@@ -54,7 +71,8 @@ class Host:
         self.root = f"{folder}/{name}-{address}"
         for program, text in {**PROGRAMS, "nemuri-agent": f'exec {NEMURI} agent "$@"'}.items():
             write(f"{self.root}/bin/{program}", f"#!/bin/sh\n{text}\n", 0o755)
-        write(f"{self.root}/usr/libexec/nemuri/setup-host", read(SETUP_HOST), 0o755)
+        for script in ("setup-host", "open-ports"):
+            write(f"{self.root}/usr/libexec/nemuri/{script}", read(f"{DIST}/{script}"), 0o755)
         write(f"{self.root}/usr/libexec/nemuri/qemu-hook", "the hook\n", 0o755)
         write(f"{self.root}/etc/libvirt/qemu.conf", "# qemu\n")
         for file in ("br0/lower_vnet0", "br0/lower_bond0", "bond0/lower_eno1", "eno1/device/power/wakeup"):
@@ -71,6 +89,23 @@ class Host:
 
     def admits(self, address):
         return f" saddr {address} accept" in read(f"{self.root}/firewall")
+
+    def files(self):
+        """The texts of all files in /etc, by their paths."""
+        return {path: read(path) for path in glob.glob(f"{self.root}/etc/**", recursive=True) if os.path.isfile(path)}
+
+    def give_libvirtd_the_listen_option(self):
+        write(f"{self.root}/masked", "libvirtd.socket\nlibvirtd-tls.socket\n")
+        write(f"{self.root}/etc/default/libvirtd", 'LIBVIRTD_ARGS="--listen"\n')
+        write(f"{self.root}/etc/libvirt/libvirtd.conf", "listen_tls = 0\nlisten_tcp = 1\n")
+
+    def set_crypto_policy(self, overrides):
+        write(f"{self.root}/policy", f"[overrides]\n{overrides}\n")
+        self.env["GNUTLS_SYSTEM_PRIORITY_FILE"] = f"{self.root}/policy"
+
+    def tls(self):
+        """What its agent would report about TLS."""
+        return json.loads(read(f"{self.root}/etc/nemuri/pki/qemu-tls"))
 
     def has(self, path):
         return os.path.exists(self.root + path)
@@ -134,17 +169,149 @@ class Setup(unittest.TestCase):
     def test_a_host_with_modular_daemons_firewalld_networkmanager_and_selinux(self):
         root, call = self.host.root, 'echo "${0##*/} $*" >>$NEMURI_ROOT/calls; '
         for program, text in {
-                "systemctl": 'case "$*" in is-enabled*virtqemud*) ;; is-*) exit 1; esac', "selinuxenabled": "", "setsebool": "", "restorecon": "",
+                "selinuxenabled": "", "setsebool": "", "restorecon": "",
                 "getsebool": 'echo "$1 --> off"', "nmcli": "echo lan",
-                "firewall-cmd": 'case "$*" in *zone-of*br0) echo internal;; *query*) grep -q -e "--add-port $6" $NEMURI_ROOT/calls; esac'}.items():
+                "firewall-cmd": 'case "$*" in *zone-of*br0) echo internal;; *query*) exit 1; esac'}.items():
             write(f"{root}/bin/{program}", f"#!/bin/sh\n{call}{text}\n", 0o755)
+        write(f"{root}/modular", "")
         write(f"{root}/proc/mounts", "nas:/vms /vms nfs4 rw 0 0\n")
         write(f"{root}/sys/class/net/br0/bridge/stp_state", "1\n")
         self.assertIn('nmcli connection modify "lan" bridge.stp no', self.succeeds(self.host.type(self.line("srv2"))))
         self.succeeds(self.host.type("nemuri-agent --leave"))
         for expected in ("enable -q virtproxyd-tls.socket", "HUP --kill-who=main virtqemud.service", "setsebool -P virt_use_nfs on",
-                         *(f"--permanent --zone internal --{verb}-port {port}/tcp" for verb in ("add", "remove") for port in (16514, "49152-49215"))):
+                         *(f"--permanent {change}{port}/tcp" for change in ("--zone internal --add-port ", "--zone=internal --remove-port=")
+                           for port in (16514, "49152-49215"))):
             self.assertIn(expected, read(f"{root}/calls"))
+
+    def test_ufw_gets_the_missing_rules_and_loses_only_those(self):
+        write(f"{self.host.root}/bin/ufw", """#!/bin/sh
+            case $1 in status) echo Status: active;; show) echo "ufw allow 16514/tcp";; *) echo "$*" >>$NEMURI_ROOT/ufw; esac""", 0o755)
+        self.assertIn("ufw now allows 49152:49215/tcp", self.succeeds(self.host.type(self.line("srv2"))))
+        self.succeeds(self.host.type("nemuri-agent --leave"))
+        self.assertEqual(read(f"{self.host.root}/ufw"), "allow 49152:49215/tcp comment nemuri\ndelete allow 49152:49215/tcp\n")
+
+    def test_the_bmc_is_found_on_any_channel(self):
+        write(f"{self.host.root}/bin/ipmitool", """#!/bin/sh
+            case $3 in 1) echo "IP Address    : 0.0.0.0";; 2) echo "IP Address    : 169.254.0.17";;
+                       3) echo "IP Address    : 127.0.9.3";; *) exit 1; esac""", 0o755)
+        self.succeeds(self.host.type(self.line("srv2")))
+        self.assertEqual(json.loads(read(f"{self.state}/hosts/srv2.json"))["bmc"], "127.0.9.3")
+
+    def test_a_libvirtd_with_the_listen_option_keeps_it(self):
+        self.host.give_libvirtd_the_listen_option()
+        before = self.host.files()
+        self.succeeds(self.host.type(self.line("srv2")))
+        self.assertEqual(re.findall(r"(?m)^listen_\w+ = \d", read(f"{self.host.root}/etc/libvirt/libvirtd.conf")),
+                         ["listen_tcp = 1", "listen_tls = 1"])
+        self.succeeds(self.host.type("nemuri-agent --leave"))
+        self.assertEqual(self.host.files(), before)
+        self.assertNotRegex(read(f"{self.host.root}/calls"), r"(?m)^(start|enable|disable) .*socket")
+        self.assertFalse(self.host.has("/stopped"))
+
+    def test_a_join_that_cannot_finish_changes_nothing(self):
+        line = self.line("srv2")
+        conf = "etc/libvirt/libvirtd.conf"
+        for number, (listens, file, text, said) in enumerate((
+                (False, "masked", "libvirtd-tls.socket", "systemctl unmask libvirtd-tls.socket"),
+                (False, "masked", "libvirtd.socket", "libvirtd can open no port"),
+                (False, "listeners", "LISTEN *:16514", "another program listens"),
+                (False, conf, 'tls_allowed_dn_list = ["CN=a"]', "remove tls_allowed_dn_list"),
+                (False, "etc/libvirt/qemu.conf", 'group = "nemuri-missing"', "group does not exist"),
+                (False, "bin/virsh", "#!/bin/sh\nexit 1", "libvirt does not answer"),
+                (False, "bin/nft", "#!/bin/sh\nexit 1", "nftables does not take"),
+                (True, "masked", "", "cannot start again"),
+                (True, conf, 'tls_port = "1234"', "remove tls_port"),
+                (True, conf, 'listen_addr = "127.0.0.1"', "would not listen on 127.0.1.2"))):
+            with self.subTest(said):
+                host = Host(f"{self.folder}/{number}", "srv2", "127.0.1.2")
+                if listens:
+                    host.give_libvirtd_the_listen_option()
+                write(f"{host.root}/{file}", text + "\n", 0o755)
+                before = host.files()
+                self.fails(host.type(line), said)
+                self.assertEqual(host.files(), before)
+                self.assertNotRegex(read(f"{host.root}/calls"), r"(?m)^(?!show|is-).")
+        self.assertEqual(self.hosts(), [])
+        self.succeeds(self.host.type(line))
+
+    def test_a_libvirtd_that_does_not_start_with_tls_runs_again_without(self):
+        older = Host(self.folder, "srv3", "127.0.1.3")
+        older.give_libvirtd_the_listen_option()
+        for name, host, has_tls in (("srv2", self.host, "[ -e tls ]"), ("srv3", older, "grep -q '^listen_tls = 1' etc/libvirt/libvirtd.conf")):
+            line = self.line(name)
+            write(f"{host.root}/fails", has_tls)
+            self.fails(host.type(line), "runs with its old settings again, because it did not start with nemuri's: its last error")
+            self.assertFalse(host.has("/stopped"))
+            os.remove(f"{host.root}/fails")
+            self.succeeds(host.type(line))
+            self.succeeds(host.type(f"cd $NEMURI_ROOT; {has_tls}"))
+
+    def migrate(self, source, target):
+        """How real QEMUs with the files of these hosts agree on a key; see tls_migration.py."""
+        def side(host):
+            priority = re.search(r'(?m)^migrate_tls_priority = "(.*)"', read(f"{host.root}/etc/libvirt/qemu.conf"))
+            return f"{host.root}/etc/pki/qemu", priority and priority[1], host.env
+        return migrate(side(source), side(target))
+
+    def test_an_rsa_key_avoids_tls_13_and_is_replaced_each_hour(self):
+        one, other = self.joined("srv2", "127.0.1.2"), self.joined("srv3", "127.0.1.3")
+        self.assertEqual((self.migrate(one, other), other.tls()), ("TLS 1.2, RSA", {"kind": "rsa", "allows_rsa": True}))
+        key = f"{other.root}/etc/pki/qemu/server-key.pem"
+        old = read(key)
+        self.succeeds(other.renew())
+        self.assertEqual(read(key), old)
+        os.utime(f"{other.root}/etc/nemuri/pki/qemu-stamp", (time.time() - 3600,) * 2)
+        write(f"{other.root}/calls", "")
+        self.succeeds(other.renew())
+        self.assertNotIn(old, other.files().values())
+        self.assertNotIn("start", read(f"{other.root}/calls"))
+        self.assertEqual(self.migrate(one, other), "TLS 1.2, RSA")
+
+    def test_a_host_that_forbids_rsa_key_exchange_gets_a_key_that_signs(self):
+        one, strict = self.joined("srv2", "127.0.1.2"), self.joined("srv3", "127.0.1.3")
+        strict.set_crypto_policy("tls-disabled-kx = RSA")
+        self.assertEqual(self.migrate(one, strict), "failed")
+        self.succeeds(strict.renew())
+        self.assertEqual((self.migrate(one, strict), strict.tls()), ("TLS 1.3", {"kind": "tls13", "allows_rsa": False}))
+
+    def test_a_new_libvirt_gives_forward_secrecy_with_tls_12(self):
+        strict, settings = Host(self.folder, "srv3", "127.0.1.3"), "/etc/libvirt/qemu.conf"
+        for host in (self.host, strict):
+            host.set_crypto_policy("tls-disabled-kx = RSA")
+        write(f"{self.host.root}/usr/share/augeas/lenses/libvirtd_qemu.aug", 'str_entry "migrate_tls_priority"')
+        for name, host in (("srv2", self.host), ("srv3", strict), ("srv2", self.host)):
+            self.succeeds(host.type(self.line(name)))
+            self.succeeds(host.renew())  # as each agent does when it starts
+        self.assertEqual((self.host.tls()["kind"], strict.tls()["kind"]), ("tls12", "tls13"))
+        self.assertEqual({self.migrate(self.host, strict), self.migrate(strict, self.host)}, {"TLS 1.2, ECDHE"})
+        self.succeeds(self.host.type("nemuri-agent --leave"))
+        self.assertEqual(read(self.host.root + settings), "# qemu\n")
+
+    def test_a_policy_that_breaks_qemus_tls_is_reported(self):
+        host = self.joined("srv2", "127.0.1.2")
+        host.set_crypto_policy("insecure-sig-for-cert = ECDSA-SHA256")
+        self.assertIn("QEMU cannot encrypt migrations here", self.succeeds(host.renew()))
+        self.assertIn("insecure algorithm", host.tls()["fault"])
+        self.assertEqual(self.migrate(host, host), "failed")
+
+    def test_a_host_of_the_previous_release_migrates_before_and_after_its_upgrade(self):
+        old, new = self.joined("srv2", "127.0.1.2"), self.joined("srv3", "127.0.1.3")
+        # That release keeps its first key, and uses the two certificates that the controller signs for it.
+        pki = f"{old.root}/etc/nemuri/pki"
+        first_key = self.succeeds(run("openssl", "genrsa", "3072"))
+        write(f"{pki}/qemu-key.pem", first_key)
+        self.succeeds(old.type(self.line("srv2")))
+        signed = {file["name"]: file["text"] for file in json.loads(self.as_controller("GET", "certificate:srv2"))}
+        for file in ("qemu-issuer.pem", "qemu-stamp"):
+            os.remove(f"{pki}/{file}")
+        write(f"{pki}/qemu-key.pem", first_key)
+        for file in ("qemu-server.pem", "qemu-client.pem"):
+            write(f"{pki}/{file}", signed[file])
+        self.succeeds(old.type("$NEMURI_ROOT/usr/libexec/nemuri/setup-host access"))
+        self.assertEqual({self.migrate(old, new), self.migrate(new, old)}, {"TLS 1.2, RSA"})
+        self.succeeds(old.renew())
+        self.assertNotIn(first_key, old.files().values())
+        self.assertEqual({self.migrate(old, new), self.migrate(new, old)}, {"TLS 1.2, RSA"})
 
     def test_a_host_joins_with_one_line_and_leaves(self):
         cancelled = self.line("srv2")
@@ -281,7 +448,7 @@ class Setup(unittest.TestCase):
         return [run("openssl", "verify", "-crl_check", "-CAfile", authority, "-CRLfile", revoked, certificate).returncode == 0
                 for authority, revoked, certificate in (
                     (f"{pki}/CA/cacert.pem", f"{pki}/CA/cacrl.pem", f"{shown}/libvirt/clientcert.pem"),
-                    (f"{pki}/qemu/ca-cert.pem", f"{pki}/qemu/ca-crl.pem", f"{shown}/qemu/server-cert.pem"),
+                    (f"{pki}/qemu/ca-cert.pem", f"{pki}/qemu/ca-crl.pem", f"{host.root}/etc/nemuri/pki/qemu-issuer.pem"),
                     (f"{self.state}/pki/cacert.pem", f"{self.state}/pki/cacrl.pem", f"{shown}/libvirt/servercert.pem"))]
 
     def test_a_removed_host_is_locked_out(self):
@@ -293,6 +460,7 @@ class Setup(unittest.TestCase):
         for judge in (other, self.joined("srv4", "127.0.1.4")):
             self.assertEqual(self.judges(judge, removed), [False] * 3)
             self.assertEqual(self.judges(judge, other), [True] * 3)
+        self.assertEqual(self.migrate(removed, other), "failed")  # only the target's QEMU checks revocations
         self.fails(removed.type(self.line("srv2")), "it was removed")
 
     def test_a_host_of_conf_yaml_is_removed_as_advised_and_returns_without_its_state(self):
@@ -358,12 +526,13 @@ class Setup(unittest.TestCase):
         line = self.line("srv4")
         self.fails(self.nemuri("pool", "rotate-secrets"), "first stop the controller")
         for _ in range(2):
-            old = secrets()
+            old, qemu_key = secrets(), read(f"{awake.root}/etc/pki/qemu/server-key.pem")
             self.stop()
             self.succeeds(self.nemuri("pool", "rotate-secrets"))
             self.start()
             self.assertIn("new secrets", self.succeeds(awake.renew()))
             self.assertEqual(old & secrets(), set())
+            self.assertNotIn(qemu_key, awake.files().values())
         self.assertEqual(self.judges(awake, asleep), [False] * 3)
         self.assertRegex(self.nemuri("doctor", "--limit", "1s").stdout, "still trust the old secrets:.* srv3")
         self.fails(Host(self.folder, "srv4", "127.0.1.4").type(line), "older than the pool's secrets")
@@ -372,6 +541,7 @@ class Setup(unittest.TestCase):
         self.fails(thief.renew(), "does not know this machine")
         self.assertIn("new secrets", self.succeeds(asleep.renew()))
         self.assertEqual(self.judges(awake, asleep) + self.judges(asleep, awake), [True] * 6)
+        self.assertEqual(self.migrate(awake, asleep), "TLS 1.2, RSA")
         self.assertEqual(self.succeeds(asleep.renew()), "")
 
     def test_init_and_dry_run_keep_what_exists(self):

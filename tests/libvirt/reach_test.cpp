@@ -1,11 +1,11 @@
-#include "drivers/libvirt/reach.h"
+#include "drivers/net/reach.h"
 
 #include <doctest/doctest.h>
 
 #include "tests/libvirt/world.h"
 
-using drivers::libvirt::endpoint_of;
-using drivers::libvirt::Reach;
+using drivers::net::endpoint_of;
+using drivers::net::Reach;
 using tests::World;
 using namespace std::chrono_literals;
 
@@ -28,8 +28,8 @@ TEST_CASE("reach: a URI: host and port where libvirt connects by TCP") {
   CHECK(leads_to("qemu+tcp://[fd00::1]/system", "fd00::1", "16509"));
   CHECK_FALSE(endpoint_of("qemu:///system"));
   CHECK_FALSE(endpoint_of("qemu+ssh://root@wh1/system"));
-  CHECK(drivers::libvirt::is_ssh("qemu+SSH://root@wh1/system"));
-  CHECK_FALSE(drivers::libvirt::is_ssh("qemu+libssh://wh1/system?x=+ssh:"));
+  CHECK(drivers::net::is_ssh("qemu+SSH://root@wh1/system"));
+  CHECK_FALSE(drivers::net::is_ssh("qemu+libssh://wh1/system?x=+ssh:"));
   CHECK_FALSE(endpoint_of("qemu+unix:///system?socket=/run/x"));
   CHECK_FALSE(endpoint_of("test:///default"));
   CHECK_FALSE(endpoint_of("nonsense"));
@@ -37,8 +37,8 @@ TEST_CASE("reach: a URI: host and port where libvirt connects by TCP") {
 
 TEST_CASE(
     "reach: a refusal is an answer; a name that nobody has is neither an answer nor silence") {
-  using drivers::libvirt::Echo;
-  using drivers::libvirt::Endpoint;
+  using drivers::net::Echo;
+  using drivers::net::Endpoint;
   World world;
   Reach reach{world.loop};
   for (const auto& [endpoint, expected] :

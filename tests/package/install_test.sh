@@ -1,6 +1,7 @@
 #!/bin/bash
 # Runs the commands of the quick start in README.md on three machines with systemd, until a VM has moved and its old host
 # sleeps. Then upgrades, removes and purges the packages of `srv1`, while the VM runs.
+# Each machine has a past: srv1 has firewalld with its card in the zone `internal`, and srv2 has ufw and a libvirtd with --listen.
 # At last, types docs/standby.md for a new pool, and switches its leader off. The machines are containers.
 # sleep_stand_in.py imitates their sleep: it stops all processes, and continues them after a Wake-on-LAN packet.
 # $NEMURI_PREVIOUS names a folder with the .deb files of the minor version before this one. Then the pool begins with them,
@@ -34,7 +35,7 @@ trap 'exit 130' INT TERM
 fail() {
   echo "FAILED  $*"
   tail -n 40 "$LOG"
-  for name in "${!INIT[@]}"; do on "$name" 'hostname; virsh list --all; tail -n 5 /var/log/libvirt/qemu/vm1.log'; done
+  for name in "${!INIT[@]}"; do on "$name" 'hostname; timeout 10 virsh list --all; tail -n 5 /var/log/libvirt/qemu/vm1.log'; done
   [ -z "${INIT[srv1]:-}" ] || on srv1 'nemuri status; timeout 2 nemuri tail --since 10m; journalctl -n 60 --no-pager -u "nemuri*"'
   exit 1
 }
@@ -73,7 +74,7 @@ fit_other_systems() {
   [ "$(release_name)" = bookworm ] || return 0
   rpm --dbpath "$SCRATCH/rpm" -qp --requires "$SCRATCH"/second/*.rpm >"$SCRATCH/needs" && grep -q '^libvirt.so.0' "$SCRATCH/needs" &&
     ! grep -E 'GLIBC_2\.(3[5-9]|[4-9][0-9])|GLIBCXX_3\.4\.[3-9][0-9]|CXXABI_1\.3\.1[4-9]|CURL_' "$SCRATCH/needs" &&
-    ! grep '^lib.*\.so' "$SCRATCH/needs" | grep -Ev '^lib(c|m|gcc_s|stdc\+\+|z|ssl|crypto|curl|uv|systemd|microhttpd|virt|virt-qemu)\.so'
+    ! grep '^lib.*\.so' "$SCRATCH/needs" | grep -Ev '^lib(c|m|gcc_s|stdc\+\+|z|ssl|crypto|curl|gnutls|uv|systemd|microhttpd|virt|virt-qemu)\.so'
 }
 
 # These libraries have no versions in their symbols, but Debian knows the first release of each symbol.
@@ -118,7 +119,8 @@ make_disk() {
   mkdir -p "$disk"/root/nemuri/{tools,build}
   cp -r "$SCRATCH/first" "$disk/root/nemuri/build/packages"
   cp -r "$SCRATCH/second" "$disk/root/"
-  chroot "$disk" apt-get install -y libvirt-daemon-system libvirt-daemon-driver-qemu libvirt-clients qemu-system-x86 &&
+  chroot "$disk" apt-get install -y libvirt-daemon-system libvirt-daemon-driver-qemu libvirt-clients qemu-system-x86 ufw firewalld &&
+    systemctl -q --root "$disk" disable firewalld &&
     chroot "$disk" apt-get install -y --download-only /root/nemuri/build/packages/{nemuri,nemuri-agent}.deb || return 1
   install -m 755 "$HERE/suspend" "$disk/usr/local/bin/suspend"
   printf '#!/bin/sh\n' >"$disk/root/nemuri/tools/package"
@@ -183,6 +185,35 @@ be_different() {
     echo "host_uuid = \"$(cat /run/machine)\"" >>/etc/libvirt/libvirtd.conf
     echo "cgroup_controllers = []" >>/etc/libvirt/qemu.conf
     systemctl restart libvirtd'
+}
+
+give_them_a_past() {
+  on srv1 'systemctl enable --now firewalld; firewall-cmd --permanent --zone internal --add-interface eth0; firewall-cmd --reload' &&
+    on srv2 'ufw --force enable
+      systemctl stop libvirtd{,-ro,-admin}.socket libvirtd
+      systemctl mask libvirtd{,-ro,-admin,-tls,-tcp}.socket
+      printf "listen_tls = 0\nlisten_tcp = 1\n" >>/etc/libvirt/libvirtd.conf
+      echo LIBVIRTD_ARGS=--listen >>/etc/default/libvirtd
+      cp /etc/libvirt/libvirtd.conf /root/
+      systemctl start libvirtd'
+}
+zone_has() { [ "$(on srv1 'firewall-cmd --zone internal --list-ports; firewall-cmd --permanent --zone internal --list-ports' | xargs)" = "$(echo "$1 $1" | xargs)" ]; }
+join_names_closed_port() {
+  on srv1 'firewall-cmd --zone internal --remove-port 7379/tcp' && refuses srv2 "$(line_of srv2)" ':7379.*a firewall closes' &&
+    on srv1 'firewall-cmd --reload'
+}
+join_changes_nothing() {
+  on srv3 'systemctl mask libvirtd-tls.socket; systemctl start libvirtd; systemctl show -P InvocationID libvirtd >/root/run' &&
+    refuses srv3 "$(line_of srv3)" 'type: systemctl unmask libvirtd-tls.socket' &&
+    on srv3 'test -z "$(nft list tables | grep nemuri)"; test ! -e /etc/pki/libvirt/servercert.pem
+      systemctl show -P InvocationID libvirtd | cmp - /root/run; systemctl unmask libvirtd-tls.socket'
+}
+# libvirtd needs the hidden folder only when it has the port for TLS.
+libvirtd_survives() { # libvirtd_survives MACHINE
+  on "$1" 'mkdir -p /etc/pki/CA /etc/systemd/system/libvirtd.service.d
+    printf "[Service]\nInaccessiblePaths=/etc/pki/CA\n" >/etc/systemd/system/libvirtd.service.d/test.conf; systemctl daemon-reload' &&
+    refuses "$1" "$(line_of "$1")" 'runs with its old settings again' &&
+    on "$1" 'systemctl is-active libvirtd; virsh list; rm /etc/systemd/system/libvirtd.service.d/test.conf; systemctl daemon-reload'
 }
 
 # Its kernel is a Multiboot header, and code that fills 40 MiB with the word MARK.
@@ -255,6 +286,15 @@ was_encrypted() {
   [ "$(stat -c %s "$SCRATCH/packets")" -gt 20000000 ] && grep -qa migration.nemuri.invalid "$SCRATCH/packets" &&
     grep -qa 'qemu-nemuri default' "$SCRATCH/packets" && ! grep -qaE 'QEVM|MARKMARK' "$SCRATCH/packets"
 }
+# srv2 is awake and empty, and the VM runs on srv1. nftables.service has flushed the rules of ufw.
+closed_port_is_named() {
+  on srv2 'ufw --force enable; ufw delete allow 49152:49215/tcp' &&
+    soon refuses srv1 'timeout 20 nemuri migrate vm1 srv2 >&2' 'port 49152-49215 of srv2 is closed for srv1' &&
+    on srv1 'nemuri doctor vm1 || true' | grep 'open TCP 49152-49215 in the firewall of srv2' && on srv2 'ufw allow 49152:49215/tcp'
+}
+set_policy() { on srv2 "mkdir -p /etc/gnutls; printf '[overrides]\n$1\n' >/etc/gnutls/config"; }
+tls_is() { on "$1" 'cat /etc/nemuri/pki/qemu-tls' | grep "\"kind\":\"$2\""; }
+there_and_back() { soon on srv1 'nemuri migrate vm1 srv2' && soon on srv1 'nemuri migrate vm1 srv1' && has_marks; }
 has_marks() { on srv1 'virsh dump vm1 /tmp/memory --memory-only; grep -qa MARKMARK /tmp/memory; rm /tmp/memory'; }
 told() { on srv1 'timeout 2 nemuri tail --since 10m || true' | grep -E "$1"; }
 cut_postcopy() {
@@ -333,15 +373,22 @@ check "the packages are installed" eval "on srv1 'apt-get install -y ./build/pac
 check "both services wait for their settings" units_are inactive
 check "and say so" on srv1 'grep "type: nemuri init" /var/log/apt/term.log'
 check "each machine has an identity of its own" be_different
+check "and a past" give_them_a_past
 check "a VM starts on srv2" start_vm
 check "quick start: init and host add" add_hosts
 check "it does not run as root" on srv1 'test "$(stat -c %U "/proc/$(systemctl show -P MainPID nemuri)")" = nemuri'
 check "srv3 has the newer agent" on srv3 'apt-get install -y /root/second/nemuri-agent.deb'
 check "the agents know that they are in containers" adapt_agents
 check "a line on the wrong host is refused" refuses srv3 "$(line_of srv2)" "this machine is srv3"
+check "init has opened its port in the zone of the card" zone_has 7379/tcp
+check "a join names a closed port" join_names_closed_port
+check "a join that cannot finish changes nothing" join_changes_nothing
+for host in srv2 srv3; do check "libvirtd of $host runs after a restart that fails" libvirtd_survives "$host"; done
 for host in "${MACHINES[@]}"; do check "quick start: $host joins" on "$host" "$(line_of "$host")"; done
 check "a line works once" refuses srv2 "$(line_of srv2)" "used before"
 check "the VM has survived the join" on srv2 'virsh domstate vm1 | grep running'
+check "so has libvirtd's old port" on srv2 'ss -Hltn | grep :16509'
+check "ufw has the ports of srv2" on srv2 'ufw status | grep 16514/tcp; ufw status | grep 49152:49215/tcp'
 check "libvirt refuses a client without the pool's certificate" soon stranger_is_refused
 check "a stranger does not reach libvirt" eval '! stranger_reaches 10.0.0.2 16514'
 check "nor QEMU, but other services" soon only_qemus_ports_are_closed
@@ -374,6 +421,16 @@ check "srv1 has them" soon has_new_secrets srv1
 check "srv2 still sleeps" shows "^srv2 .* asleep "
 check "a migration wakes it, and uses them" eval "soon on srv1 'nemuri migrate vm1 srv2' && has_new_secrets srv2"
 check "the VM returns with its memory" eval "on srv1 'nemuri migrate vm1 srv1' && has_marks"
+check "srv2 stays awake" on srv1 'nemuri inhibit srv2 --what sleep'
+check "a closed port is named within seconds" closed_port_is_named
+check "srv2's policy breaks TLS" set_policy 'insecure-sig-for-cert = ECDSA-SHA256'
+check "a migration says why" soon refuses srv1 'nemuri migrate vm1 srv2 >&2' 'TLS does not work for QEMU on srv2.*insecure algorithm'
+check "so does the tail" told 'srv2 .*TLS does not work for its QEMU.*insecure algorithm'
+check "srv2's policy forbids RSA key exchange" set_policy 'tls-disabled-kx = RSA'
+for host in srv2 srv1; do check "$host gets a key that signs" soon tls_is "$host" tls13; done
+check "the VM moves there and back" there_and_back
+check "doctor tells the price" eval "on srv1 'nemuri doctor || true' | grep 'RSA key exchange is forbidden on: srv2'"
+check "the old policy returns" eval "set_policy '' && soon tls_is srv1 rsa && on srv1 'nemuri inhibit --end srv2'"
 check "the old password of srv2 is gone" eval "! ls $SCRATCH/srv1/var/lib/nemuri/secrets/agent-srv2+*"
 check "srv2 sleeps again" soon shows "^srv2 .* asleep "
 VM=$(vm_pid)
@@ -419,7 +476,10 @@ check "the data stays" on srv1 'ls /var/lib/nemuri/secrets/agent-srv1 /etc/nemur
 check "no process stays" on srv1 '! grep -s nemuri /proc/[0-9]*/comm && ! ls -l /proc/[0-9]*/cwd | grep /var/lib/nemuri'
 check "purge" on srv1 'apt-get purge -y nemuri nemuri-agent'
 check "no file stays" on srv1 '! ls -d /var/lib/nemuri /etc/nemuri'
+check "no port stays open" zone_has ''
 check "the VM still runs" vm_still_runs
+check "srv2 leaves, and has its old settings" on srv2 'nemuri-agent --leave; cmp /etc/libvirt/libvirtd.conf /root/libvirtd.conf
+  virsh list; test -z "$(ufw status | grep ALLOW)"'
 check "a new pool, with the tarballs on srv1" new_pool
 check "it has a host in maintenance" soon on srv1 'nemuri maintenance srv3 --no-wait'
 check "docs/standby.md" type_standby_page

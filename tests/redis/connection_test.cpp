@@ -11,6 +11,7 @@
 #include <string>
 
 #include "tests/redis/redis_fixture.h"
+#include "tests/silent_port.h"
 #include "tests/stopwatch.h"
 
 using namespace drivers::redis;
@@ -201,6 +202,14 @@ TEST_CASE("connection: server hangs: noticed within 3 s, comes back when it goes
   CHECK_FALSE(connection.up());
   server.signal(SIGCONT);
   CHECK(run_until(loop, [&] { return connection.up(); }));
+}
+
+TEST_CASE("connection: a firewall drops our packets: the reason names the port") {
+  const SilentPort port;
+  const std::string number = std::to_string(port.number());
+  const auto answer = ask_once(parse_url("tcp://127.0.0.1:" + number).value(), {"PING"});
+  CHECK(answer.error().detail.find("port " + number + " does not answer: a firewall") !=
+        std::string::npos);
 }
 
 TEST_CASE("connection: a silent server costs no time if another one is known to have the pool") {

@@ -158,6 +158,7 @@ class Room(unittest.TestCase):
         agent = "apt install ./build/packages/nemuri-agent.deb"
         together(lambda: on("srv1", quick_start(1) + agent), lambda: room("guest", "srv2", "vm1") + on("srv2", agent))
         self.assertNotIn(":6379", on("srv1", "ss -ltn"))
+        together(*(lambda host=host: on(host, "ufw allow 22,2049/tcp; ufw --force enable") for host in HOSTS))  # only SSH and NFS
 
     def test_2_the_hosts_join(self):
         init, add = quick_start(2).splitlines()
@@ -170,6 +171,7 @@ class Room(unittest.TestCase):
         joins = together(*(lambda host=host: on(host, "sh", input=re.search(f".*# on {host}$", lines, re.M)[0]) for host in HOSTS))
         print(*joins)
         self.assertNotIn("no way to wake", joins[1])
+        self.assertEqual(set(re.findall(r"(\S+)/tcp .*# nemuri", on("srv1", "ufw status"))), {"7379", "16514", "49152:49215"})
         for host in HOSTS:
             self.said(actor="host", name=host, to="awake")
         self.runs_well_on("srv2")

@@ -5,6 +5,7 @@
 
 #include "drivers/os/log.h"
 #include "tools/agent/membership.h"
+#include "tools/agent/tls_policy.h"
 
 namespace tools::agent {
 
@@ -37,15 +38,18 @@ void AccessWatch::confirm(Done done) {
     return renew(std::move(done));
   redis_.command({"GET", key_}, [this, done = std::move(done)](const auto& reply) {
     if (!reply.ok()) return done(reply.error().detail);
-    reply.value().text == revision_ ? done(std::nullopt) : renew(done);
+    if (reply.value().text != revision_ || crypto_policy() != policy_) return renew(done);
+    done(std::nullopt);
   });
 }
 
 void AccessWatch::renew(Done done) {
   if (loop_.now() < retry_at_) return done(failure_);
   waiting_.push_back(std::move(done));
-  if (waiting_.size() == 1)
-    children_.run({renewal(), kRenewalLimit}, [this](const auto& result) { ended(result); });
+  if (waiting_.size() > 1) return;
+  revision_.reset();
+  policy_ = crypto_policy();
+  children_.run({renewal(), kRenewalLimit}, [this](const auto& result) { ended(result); });
 }
 
 void AccessWatch::ended(const drivers::os::ChildResult& result) {

@@ -1,8 +1,8 @@
 // Keeps this host's copy of the pool's access list current (drivers/member.h).
 //
 // The agent's sandbox allows no change of the system. So it starts nemuri-renew.service for that:
-// when the list or the password has changed, and after each start and sleep. On a host that has not
-// joined, this class does nothing.
+// when the list, the password or the host's crypto policy has changed, and after each start and
+// sleep. On a host that has not joined, this class does nothing.
 #pragma once
 
 #include <functional>
@@ -44,6 +44,7 @@ class AccessWatch {
   const std::string key_;
   const std::function<void()> renewed_;
   std::optional<std::string> revision_;  ///< of the last renewal; none: one is needed
+  std::string policy_;                   ///< crypto_policy() when the last renewal began
   std::vector<Done> waiting_;            ///< for the renewal that runs
   std::string failure_;                  ///< of the last renewal
   reactor::Instant retry_at_{};

@@ -12,6 +12,7 @@
 #include "tools/agent/host_facts.h"
 #include "tools/agent/incoming.h"
 #include "tools/agent/membership.h"
+#include "tools/agent/migration_tls.h"
 #include "tools/agent/mounts.h"
 
 namespace tools::agent {
@@ -153,6 +154,7 @@ actors::ports::HostFacts Agent::facts() const {
   facts.cpu_power = read_cpu_power(settings_);
   facts.can_suspend = can_suspend(settings_);
   facts.migration_tls = has_migration_certificates();
+  facts.tls = tested_migration_tls();
   facts.access_list = installed_access_list();
   return facts;
 }
@@ -236,8 +238,7 @@ void Agent::follow(const ReceivedCommand& heard) {
       return power(actors::agent::AckHeard{heard.command.of.value_or(actors::CommandId{})});
     case CommandKind::end_incoming: return end_incoming(heard);
     case CommandKind::probe:
-      if (heard.command.probe->vm) return probe(heard, std::nullopt);  // as a source
-      return access_.confirm([this, heard](const Failure& outdated) { probe(heard, outdated); });
+      return heard.command.probe->vm ? probe_as_source(heard) : probe_as_target(heard);
     case CommandKind::end_autostart:
       end_autostart(settings_.state_dir, *heard.command.vm);
       return look_at_inventory();
@@ -266,9 +267,27 @@ void Agent::end_incoming(const ReceivedCommand& heard) {
   });
 }
 
-// A probe comes before each migration. So the target admits a source that has just joined.
-void Agent::probe(const ReceivedCommand& heard, const Failure& outdated) {
-  libvirt_.probe(*heard.command.probe, [this, heard, outdated](const auto& result) {
+void Agent::probe_as_source(const ReceivedCommand& heard) {
+  port_check_.find_closed(
+      heard.command.probe->ports.value_or(PortCheck::Ports{}),
+      [this, heard](const PortCheck::Ports& closed) { probe(heard, std::nullopt, closed); });
+}
+
+// A probe comes before each migration. So the target admits a source that has just joined. The
+// renewal may also bring another kind of certificate, for which the controller must choose another
+// method. It repeats a refused probe, and has our new facts by then.
+void Agent::probe_as_target(const ReceivedCommand& heard) {
+  access_.confirm([this, heard](const Failure& outdated) {
+    if (!info_.facts || info_.facts->tls == tested_migration_tls())
+      return probe(heard, outdated, {});
+    renew_info();
+    refuse(heard, RefusalKind::not_now, "its TLS for migrations has just changed");
+  });
+}
+
+void Agent::probe(const ReceivedCommand& heard, const Failure& outdated,
+                  const PortCheck::Ports& closed) {
+  libvirt_.probe(*heard.command.probe, [this, heard, outdated, closed](const auto& result) {
     if (!result.ok()) return refuse(heard, RefusalKind::not_now, result.error().detail);
     VmUses uses = result.value().uses;  // the info must have them, so that it can report their end
     std::ranges::copy_if(info_.uses, std::back_inserter(uses), [&](const auto& use) {
@@ -278,6 +297,7 @@ void Agent::probe(const ReceivedCommand& heard, const Failure& outdated) {
     Reply answer{.host = {}, .command = heard.id, .detail = {}, .probe = result.value()};
     answer.probe->id = heard.command.probe->id;
     answer.probe->outdated = outdated;
+    if (!closed.empty()) answer.probe->closed_ports = closed;
     reply(std::move(answer));
   });
 }

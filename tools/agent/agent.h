@@ -22,6 +22,7 @@
 #include "tools/agent/local_libvirt.h"
 #include "tools/agent/mount_watch.h"
 #include "tools/agent/outbox.h"
+#include "tools/agent/port_check.h"
 #include "tools/agent/sampler.h"
 #include "tools/agent/sleeper.h"
 
@@ -57,7 +58,9 @@ class Agent {
   void heard(const ReceivedCommand& heard);
   void follow(const ReceivedCommand& heard);
   void end_incoming(const ReceivedCommand& heard);
-  void probe(const ReceivedCommand& heard, const Failure& outdated);
+  void probe_as_source(const ReceivedCommand& heard);
+  void probe_as_target(const ReceivedCommand& heard);
+  void probe(const ReceivedCommand& heard, const Failure& outdated, const PortCheck::Ports& closed);
   void power(const actors::agent::PowerEvent& event);
   void act(const actors::agent::CheckSleep& action);
   void look_for_residents(int look);
@@ -98,6 +101,7 @@ class Agent {
   DirtyMeters dirty_meters_{loop_, libvirt_};
   std::optional<actors::ports::MemoryLayout> layout_;  ///< as last reported
   HugePages huge_pages_{loop_, settings_};
+  PortCheck port_check_{loop_};
   Sleeper sleeper_;
   Outbox outbox_;
   Sampling sampling_;

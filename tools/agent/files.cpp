@@ -82,4 +82,13 @@ reactor::Duration steady_time() {
   return read_clock(CLOCK_MONOTONIC);
 }
 
+std::string path_of(const std::string& path) {
+  const char* root = std::getenv("NEMURI_ROOT");
+  return root != nullptr ? root + path : path;
+}
+
+std::string pki_file(const std::string& name) {
+  return path_of("/etc/nemuri/pki/") + name;
+}
+
 }  // namespace tools::agent

@@ -24,6 +24,11 @@ std::optional<std::int64_t> read_number(const std::string& path);
 /// The names in a folder, sorted. Empty: it cannot be read.
 std::vector<std::string> names_in(const std::string& folder);
 
+/// The path of a system file for the join. Tests have a file system of their own in $NEMURI_ROOT.
+std::string path_of(const std::string& path);
+/// The path of a file in the folder of the join's keys, certificates and lists.
+std::string pki_file(const std::string& name);
+
 using Failure = std::optional<std::string>;  ///< an error message; none: success
 
 /// Writes the text with one write(), because files of /sys need that.

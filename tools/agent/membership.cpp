@@ -23,6 +23,7 @@
 #include "reactor/fd.h"
 #include "tools/agent/controllers.h"
 #include "tools/agent/files.h"
+#include "tools/agent/migration_tls.h"
 
 namespace tools::agent {
 
@@ -35,16 +36,6 @@ using reactor::Result;
 using reactor::Unit;
 
 constexpr const char* kNewLine = "; `nemuri host add` prints a new one";
-
-// Tests have a file system of their own in $NEMURI_ROOT.
-std::string path_of(const std::string& path) {
-  const char* root = std::getenv("NEMURI_ROOT");
-  return root != nullptr ? root + path : path;
-}
-
-std::string pki_file(const std::string& name) {
-  return path_of("/etc/nemuri/pki/") + name;
-}
 
 // The prefix is /usr for a package, and /usr/local for a tarball.
 std::string setup_script() {
@@ -72,7 +63,7 @@ Result<Unit> change_host(std::vector<std::string> argv, std::string input = {}) 
   return Unit{};
 }
 
-// The keys stay the same when the host joins again, or gets new certificates.
+// Returns the key in this file, and makes one if there is none.
 Result<std::string> own_key(const char* file, std::string (*make)()) {
   auto old = reactor::read_file(pki_file(file));
   if (old.ok() && drivers::pki::is_private_key(old.value())) return old;
@@ -90,14 +81,28 @@ reactor::Fd lock_files() {
   return folder;
 }
 
+// A host that is an issuer has replaced the key for which the controller signs QEMU's certificates.
+drivers::PkiFiles without_superseded(drivers::PkiFiles files) {
+  const bool is_issuer =
+      std::ranges::count(files, drivers::kQemuIssuer, &drivers::PkiFile::name) > 0 ||
+      read_file(pki_file(drivers::kQemuIssuer));
+  if (is_issuer)
+    std::erase_if(files, [](const drivers::PkiFile& file) {
+      return file.name == "qemu-server.pem" || file.name == "qemu-client.pem";
+    });
+  return files;
+}
+
 // The revision comes last, so that the agent reports it only when all is in effect.
 Result<Unit> install(const drivers::PkiFiles& certificates, const drivers::AccessList& access) {
-  for (const drivers::PkiFiles* files : {&certificates, &access.files})
-    for (const auto& [name, text] : *files)
+  for (const drivers::PkiFiles& files : {without_superseded(certificates), access.files})
+    for (const auto& [name, text] : files)
       if (name.find('/') == name.npos && read_file(pki_file(name)) != text)
         if (auto done = drivers::os::write_private_file(pki_file(name), text); !done.ok())
           return done;
+  if (auto done = renew_migration_keys(); !done.ok()) return done;
   if (auto done = change_host({"access"}); !done.ok()) return done;
+  if (auto done = test_migration_tls(); !done.ok()) return done;
   return drivers::os::write_private_file(pki_file("revision"), access.revision);
 }
 
@@ -214,7 +219,7 @@ Result<T> fetch(const drivers::redis::Endpoint& controller, const std::string& k
 /// Of the certificate that expires first. None: the host has no certificate of the pool.
 std::optional<int> days_left() {
   std::optional<int> out;
-  for (const char* file : {"cert.pem", "qemu-server.pem"})
+  for (const char* file : {"cert.pem", "qemu-server.pem", drivers::kQemuIssuer})
     if (const auto text = read_file(pki_file(file)))
       out = std::min(drivers::pki::days_left(*text).value_or(-1), out.value_or(INT_MAX));
   return out;
@@ -249,7 +254,10 @@ Result<Unit> renew(const AgentSettings& settings) {
   if (!access.ok() && is_refused_login(access.error().detail))
     return take_new_secrets(settings, controller.value());
   if (!access.ok()) return access.error();
-  if (days_left().value_or(INT_MAX) >= kRenewsAtDays) return install({}, access.value());
+  const bool lacks_issuer =
+      has_migration_certificates() && !read_file(pki_file(drivers::kQemuIssuer));
+  if (days_left().value_or(INT_MAX) >= kRenewsAtDays && !lacks_issuer)
+    return install({}, access.value());
   const auto fresh = fetch<drivers::PkiFiles>(controller.value(), keys.certificate(settings.host));
   return fresh.ok() ? install(fresh.value(), access.value()) : fresh.error();
 }
@@ -264,8 +272,10 @@ Result<Unit> join_pool(const std::string& word) {
   const drivers::Invitation& invited = invitation.value();
   const auto facts =
       setup_host({"facts", invited.host, join->controller.servers.front().host, invited.address});
-  if (!facts.ok()) return facts.error();
+  if (!facts.ok())
+    return Error{facts.error().code, facts.error().detail + "\nNothing was changed on this host."};
   const auto key = own_key("key.pem", drivers::pki::new_key);
+  // Only an older controller uses this key. Otherwise install() replaces it.
   const auto qemu_key = key.ok() ? own_key("qemu-key.pem", drivers::pki::new_rsa_key) : key;
   if (!qemu_key.ok()) return qemu_key.error();
   const drivers::Member member = member_of(facts.value(), key.value(), qemu_key.value());
@@ -300,11 +310,6 @@ void close_ports_to_hosts() {
   if (!installed_access_list()) return;
   if (const auto done = setup_host({"close"}); !done.ok())
     drivers::log::warn("cannot close the pool's ports for the sleep: {}", done.error().detail);
-}
-
-bool has_migration_certificates() {
-  return read_file(pki_file("installed")).value_or("").find("/qemu/server-cert.pem") !=
-         std::string::npos;
 }
 
 Result<Unit> leave_pool() {

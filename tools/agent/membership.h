@@ -13,6 +13,7 @@ namespace tools::agent {
 /// `word`: ADDRESS:PORT/POOL/TOKEN. Errors: malformed, refused, unreachable.
 reactor::Result<reactor::Unit> join_pool(const std::string& word);
 /// Installs the pool's access list, and new certificates if ours are older than two months.
+/// Also renews the keys of QEMU (migration_tls.h).
 /// Fetches the pool's new secrets if the controller refuses our password. Errors: refused,
 /// unreachable.
 reactor::Result<reactor::Unit> renew_membership(const AgentSettings& settings);
@@ -23,8 +24,6 @@ reactor::Result<reactor::Unit> leave_pool();
 std::optional<std::string> installed_access_list();
 /// The addresses of the pool's hosts in that list, one on each line.
 std::string installed_host_addresses();
-/// True if a join has given QEMU its certificates.
-bool has_migration_certificates();
 /// Closes the pool's ports to other hosts until the next renewal, because one of them may be
 /// removed while this host sleeps.
 void close_ports_to_hosts();

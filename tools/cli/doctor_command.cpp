@@ -90,6 +90,27 @@ std::string hosts_where(const PoolSeen& pool, const auto& applies) {
   return out;
 }
 
+void add_advice_on_tls(PoolSeen& pool) {
+  using actors::ports::TlsKind;
+  constexpr const char* kFix =
+      "\n  fix: install libvirt 11.6 or later there, and type `nemuri host add` again";
+  const auto hosts_with = [&](TlsKind kind) {
+    return hosts_where(
+        pool, [&](const auto& info) { return info.facts->tls && info.facts->tls->kind == kind; });
+  };
+  if (const std::string hosts = hosts_with(TlsKind::rsa); !hosts.empty())
+    pool.advice.push_back(
+        "Migrations get forward secrecy only when QEMU's key is replaced, about once an hour, on:" +
+        hosts + "\n  why: only RSA key exchange avoids a crash of QEMU with this libvirt" + kFix);
+  const std::string without_rsa = hosts_where(
+      pool, [](const auto& info) { return info.facts->tls && !info.facts->tls->allows_rsa; });
+  if (const std::string hosts = hosts_with(TlsKind::tls13); !hosts.empty())
+    pool.advice.push_back(
+        "To avoid a crash of QEMU with TLS 1.3, a precopy never switches to postcopy, and large "
+        "VMs use only precopy, to:" +
+        hosts + "\n  why: RSA key exchange is forbidden on:" + without_rsa + kFix);
+}
+
 void add_advice_on_security(const Loaded& config, PoolSeen& pool) {
   const std::string plain = hosts_where(
       pool, [](const auto& info) { return !info.facts->migration_tls.value_or(false); });
@@ -98,6 +119,7 @@ void add_advice_on_security(const Loaded& config, PoolSeen& pool) {
         "The memory of migrating VMs is not encrypted to and from:" + plain +
         "\n  fix: remove other certificates of QEMU there (/etc/pki/qemu, qemu.conf), and type "
         "`nemuri host add`; or set migration.tls: false");
+  if (config.settings.migration.tls && !config.settings.manager) add_advice_on_tls(pool);
   const auto redis = drivers::redis::endpoint_of(config.drivers, config.settings.pool);
   if (!redis.ok() || !pool.why_no_redis.empty()) return;
   const auto revision = ask_once(

@@ -63,8 +63,8 @@ std::string common_name(const std::string& host, const drivers::Member& member) 
   return host.substr(0, kRoom) + " " + pki::fingerprint_of(member.public_key);
 }
 
-// With TLS 1.3, GnuTLS renews its AES key after 32 GiB, and QEMU then crashes (libvirt.md §8).
-// A server whose RSA key may not sign cannot speak TLS 1.3. It takes TLS 1.2, which renews no key.
+// The host signs the certificates of its QEMUs itself (tools/agent/migration_tls.h). An agent of
+// nemuri 1.0.0 cannot, so there are also two ready ones, of the kind `rsa`.
 drivers::PkiFiles certificates_for(const std::string& state_dir, const std::string& host,
                                    const drivers::Member& member) {
   drivers::PkiFiles out;
@@ -75,6 +75,12 @@ drivers::PkiFiles certificates_for(const std::string& state_dir, const std::stri
   };
   const std::string name = common_name(host, member);
   add("cert.pem", Purpose::libvirt, {name, {member.address}, member.public_key});
+  add(drivers::kQemuIssuer, Purpose::qemu,
+      {.name = "issuer " + pki::fingerprint_of(member.public_key),
+       .addresses = {},
+       .public_key = member.public_key,
+       .key_usage = "critical,keyCertSign",
+       .is_issuer = true});
   pki::Subject qemu{name, {drivers::kMigrationPeer}, member.qemu_key, member.public_key};
   add("qemu-client.pem", Purpose::qemu, qemu);
   qemu.key_usage = "keyEncipherment";

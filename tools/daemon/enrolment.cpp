@@ -72,6 +72,19 @@ drivers::PkiFiles who_may_connect(const drivers::config::Loaded& config,
           {"names", as_lines(names)}};
 }
 
+// If one host cannot use RSA key exchange, no host may demand it, or VMs could never leave that
+// one.
+drivers::PkiFile hosts_without_rsa(const drivers::config::Loaded& config,
+                                   const actors::Pool& pool) {
+  std::set<std::string> names;
+  for (const actors::HostConfig& host : config.settings.hosts) {
+    const auto* facts = facts_of(pool, host.name);
+    const bool forbids = facts != nullptr && facts->tls && !facts->tls->allows_rsa;
+    if (forbids && !config.drivers.revoked.contains(host.name)) names.insert(host.name.text);
+  }
+  return {drivers::kWithoutRsa, as_lines(names)};
+}
+
 void log_if_unwritten(const Result<Unit>& written) {
   if (!written.ok())
     drivers::log::error("the controller may accept revoked keys: {}", written.error().detail);
@@ -164,6 +177,7 @@ void Enrolment::follow_members() {
 void Enrolment::follow_pool() {
   if (!redis_.up()) return;
   drivers::AccessList next{{}, who_may_connect(config_, members_, revoked_, pool_())};
+  next.files.push_back(hosts_without_rsa(config_, pool_()));
   std::string content = actors::json_text(next.files) + actors::json_text(revoked_);
   for (const Purpose purpose : {Purpose::libvirt, Purpose::qemu})
     if (const auto authority = authority_of(state_dir(), purpose))

@@ -31,12 +31,15 @@ install_unit(nemuri nemuri.service nemuri@.service "=nemuri controller" "=nemuri
 install(FILES ${DIST}/sysusers.conf DESTINATION lib/sysusers.d RENAME nemuri.conf COMPONENT nemuri)
 install(FILES ${DIST}/tmpfiles.conf DESTINATION lib/tmpfiles.d RENAME nemuri.conf COMPONENT nemuri)
 install(FILES ${DIST}/completions/nemuri DESTINATION share/bash-completion/completions COMPONENT nemuri)
+# Two packages cannot have the same path.
+install(PROGRAMS ${DIST}/open-ports DESTINATION libexec/nemuri RENAME open-controller-ports COMPONENT nemuri)
 install(FILES README.md conf.yaml DESTINATION share/doc/nemuri COMPONENT nemuri)
 install(DIRECTORY docs DESTINATION share/doc/nemuri COMPONENT nemuri)
 
 foreach(unit autostart.service firewall.service renew.service renew.timer)
   install_unit(nemuri-agent nemuri-${unit} nemuri-${unit})
 endforeach()
-install(PROGRAMS ${DIST}/setup-host ${DIST}/hold-autostart ${DIST}/qemu-hook DESTINATION libexec/nemuri COMPONENT nemuri-agent)
+install(PROGRAMS ${DIST}/setup-host ${DIST}/hold-autostart ${DIST}/qemu-hook ${DIST}/open-ports
+        DESTINATION libexec/nemuri COMPONENT nemuri-agent)
 install(FILES ${DIST}/50-nemuri-agent.conf DESTINATION lib/sysctl.d COMPONENT nemuri-agent)
 install(FILES ${DIST}/nftables.conf DESTINATION lib/systemd/system/nftables.service.d COMPONENT nemuri-agent)

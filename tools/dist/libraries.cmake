@@ -17,7 +17,7 @@ if(NOT CMAKE_BUILD_TYPE STREQUAL "Release")
 endif()
 
 # These change their ABI, or some systems lack them. Their licences ask only for a notice (install.cmake).
-# libvirt, libsystemd and libmicrohttpd have the LGPL, and stay shared.
+# libvirt, GnuTLS, libsystemd and libmicrohttpd have the LGPL, and stay shared.
 set(FMT_FLAG -DFMT_HEADER_ONLY -DSPDLOG_FMT_EXTERNAL)
 with(fmt)
 with(spdlog)

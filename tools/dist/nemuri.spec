@@ -28,6 +28,10 @@ if [ "$1" = 0 ] && [ -e /etc/nemuri/conf.yaml ]; then
   systemctl disable --now nemuri.service || true
   nemuri wake --all --watch 0s || echo "nemuri: if a host above still sleeps, press its power button"
 fi
+if [ "$1" = 0 ] && [ -e /etc/nemuri/close-ports ]; then
+  sh /etc/nemuri/close-ports || true
+  rm /etc/nemuri/close-ports
+fi
 
 %postun
 systemctl daemon-reload || true

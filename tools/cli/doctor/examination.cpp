@@ -172,24 +172,31 @@ void Examination::connected(const HostId& name, actors::ports::HostDomains look)
 // Nothing to do: if the connection breaks, the calls to this host report the error.
 void Examination::disconnected(const HostId& /*host*/, std::string /*why*/) {}
 
-// Tests the first and the last migration port. Nothing listens there before a migration, so a
-// refused connection is good. No answer means that a firewall drops the packets.
+// Tests the last migration port, because a QEMU may be waiting for its source on the first one.
+// A refused connection is good. No answer means that a firewall drops the packets.
 void Examination::knock(HostSeen& host) {
-  const auto libvirt = drivers::libvirt::endpoint_of(uris_.at(host.host));
+  const auto libvirt = drivers::net::endpoint_of(uris_.at(host.host));
   std::string address = host.info ? host.info->migration_address : std::string{};
   if (address.empty() && libvirt) address = libvirt->host;
   if (address.empty()) return;
   const bool told = host.info && host.info->facts;
   const auto facts = told ? *host.info->facts : actors::ports::HostFacts{};
-  for (const std::int64_t port : std::set{facts.first_port, facts.last_port}) {
-    ++waiting_;
-    const drivers::libvirt::Endpoint to{address, std::to_string(port)};
-    reach_.ask(host.host.text + ":" + to.port, to, limit_,
-               [this, &host, port](drivers::libvirt::Echo echo) {
-                 if (echo == drivers::libvirt::Echo::timeout) host.silent_port = port;
-                 answered();
-               });
-  }
+  ++waiting_;
+  const drivers::net::Endpoint to{address, std::to_string(facts.last_port)};
+  reach_.ask(host.host.text + ":" + to.port, to, limit_,
+             [this, &host, port = facts.last_port](drivers::net::Echo echo) {
+               if (echo == drivers::net::Echo::timeout) host.silent_port = port;
+               answered();
+             });
+}
+
+std::vector<actors::ports::TcpPort> Examination::ports_of_others(const HostSeen& source) const {
+  std::vector<actors::ports::TcpPort> out;
+  for (const HostSeen& host : pool_.hosts)
+    if (&host != &source && host.info && host.info->state == actors::ports::AgentState::up)
+      std::ranges::move(actors::preflight::ports_to_check(*host.info, uris_.at(host.host)),
+                        std::back_inserter(out));
+  return out;
 }
 
 void Examination::inspect(HostSeen& host) {
@@ -274,6 +281,7 @@ void Examination::probe_sources() {
     probes.reserve(host.inspection.vms.size());
     for (const actors::ports::VmRequirements& vm : host.inspection.vms)
       probes.push_back({.id = {}, .vm = vm.vm});
+    if (!probes.empty()) probes.front().ports = ports_of_others(host);
     std::ranges::transform(subjects_.new_vms, std::back_inserter(probes), probe_of_backing_files);
     send_probes(host, std::move(probes));
   }
@@ -334,7 +342,15 @@ void Examination::answered() {
   if (--waiting_ == 0) (this->*next_)();
 }
 
+// Only one probe of each host has tried the ports, but its answer counts for all VMs there.
 void Examination::finish() {
+  for (HostSeen& host : pool_.hosts) {
+    std::optional<std::vector<actors::ports::TcpPort>> closed;
+    for (const auto& [vm, result] : host.probed_vms)
+      if (result.closed_ports) closed = result.closed_ports;
+    for (auto& [vm, result] : host.probed_vms)
+      result.closed_ports = closed;
+  }
   std::ranges::for_each(pool_.hosts, clean);
   const auto done = std::exchange(done_, nullptr);
   done(std::move(pool_));

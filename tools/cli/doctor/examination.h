@@ -11,7 +11,7 @@
 #include "actors/ports/hypervisor.h"
 #include "drivers/config/config.h"
 #include "drivers/libvirt/hypervisor.h"
-#include "drivers/libvirt/reach.h"
+#include "drivers/net/reach.h"
 #include "tools/cli/doctor/pool_seen.h"
 #include "tools/cli/doctor/redis_probe.h"
 
@@ -38,6 +38,7 @@ class Examination final : private actors::ports::HypervisorListener {
   void open_links();
   bool has_uri(HostSeen& host) const;
   void knock(HostSeen& host);
+  std::vector<actors::ports::TcpPort> ports_of_others(const HostSeen& source) const;
   void inspect(HostSeen& host);
   void synced(HostSeen& host, const reactor::Result<actors::ports::Inspection>& inspection);
   void give_up_links();
@@ -64,7 +65,7 @@ class Examination final : private actors::ports::HypervisorListener {
   void (Examination::*next_)() = nullptr;
   std::map<actors::HostId, std::string> uris_;
   std::set<actors::HostId> linking_;  ///< hosts that have not answered yet
-  drivers::libvirt::Reach reach_;
+  drivers::net::Reach reach_;
   drivers::libvirt::Hypervisor hypervisor_;
   std::optional<RedisProbe> redis_;
 };

@@ -70,7 +70,8 @@ Row row_of(const PoolSeen& pool, const actors::Settings& settings, const actors:
             .cpu = cpu_of(source, vm),
             .mode = rules.mode_of(vm.vm, vm.labels, usual_mode(settings, source.info)),
             .allowed = rules.allowed_for(vm.vm),
-            .by_manager = settings.manager.has_value()};
+            .by_manager = settings.manager.has_value(),
+            .wants_tls = settings.migration.tls};
   move.source.probe = source.probed_vms.contains(vm.vm) ? &source.probed_vms.at(vm.vm) : nullptr;
   Row row{vm.name, vm.vm, source.host, {}};
   for (const HostSeen& target : pool.hosts)

@@ -14,6 +14,7 @@
 #include "drivers/os/child.h"
 #include "drivers/os/private_files.h"
 #include "drivers/os/service.h"
+#include "drivers/redis/endpoint.h"
 #include "tools/base/load_config.h"
 #include "tools/cli/commands.h"
 
@@ -86,17 +87,34 @@ void prepare_machine(const std::string& config) {
        std::chrono::minutes{1}});
 }
 
+namespace {
+
+// All controllers of a pool use the same port. The script skips the addresses of other machines.
+Result<Unit> open_port(const std::string& listen) {
+  const auto proxies = drivers::redis::parse_url(listen);
+  if (!proxies.ok() || proxies.value().servers.empty()) return Unit{};
+  const auto& servers = proxies.value().servers;
+  std::error_code none;
+  const auto prefix =
+      std::filesystem::read_symlink("/proc/self/exe", none).parent_path().parent_path();
+  const std::string script = prefix / kOpenPorts;
+  if (!std::filesystem::exists(script, none)) return Unit{};  // nemuri runs from its build folder
+  std::vector<std::string> argv{script, kClosePorts, std::to_string(servers.front().port)};
+  for (const drivers::redis::HostPort& server : servers)
+    argv.push_back(server.host);
+  const auto result = drivers::os::run_and_wait({argv, std::chrono::minutes{2}});
+  std::fputs(result.out.c_str(), stdout);
+  if (result.good()) return Unit{};
+  return Error{Errc::refused, "cannot open the agents' port in the firewall: " +
+                                  drivers::os::describe(argv, result)};
+}
+
+}  // namespace
+
 Result<Unit> enable_controller(const std::string& config, const std::string& listen) {
   const std::string unit = unit_of(config);
   if (unit.empty()) return Unit{};
-  const auto firewalld = [](std::vector<std::string> words) {
-    words.insert(words.begin(), "firewall-cmd");
-    return drivers::os::run_and_wait({words, std::chrono::minutes{1}}).good();
-  };
-  const std::string port = listen.substr(listen.rfind(':') + 1) + "/tcp";
-  if (firewalld({"--state"}) && firewalld({"--add-port", port}) &&
-      firewalld({"--permanent", "--add-port", port}))
-    std::puts(("firewalld now admits the hosts' agents, on " + port).c_str());
+  if (auto opened = open_port(listen); !opened.ok()) return opened;
   return control_unit("enable", unit);
 }
 

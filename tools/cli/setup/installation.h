@@ -10,6 +10,11 @@
 
 namespace tools::cli {
 
+/// tools/dist/open-ports, below the prefix of the installation, and the file with the commands that
+/// undo it. The packages run those commands when they are purged.
+inline constexpr const char* kOpenPorts = "libexec/nemuri/open-controller-ports";
+inline constexpr const char* kClosePorts = "/etc/nemuri/close-ports";
+
 /// Replaces conf.yaml at once, and only by a text without faults. Keeps its owner and mode.
 reactor::Result<reactor::Unit> write_settings(const std::string& path, const std::string& text);
 
@@ -40,8 +45,8 @@ bool as_service_user(const char* command, const std::string& state_dir,
 
 /// Creates the user `nemuri` and its folders, unless a package has done that.
 void prepare_machine(const std::string& config);
-/// Lets systemd start the controller at each boot, and opens its port in firewalld. Errors:
-/// refused.
+/// Lets systemd start the controller at each boot, and opens its port in ufw and firewalld.
+/// Errors: refused.
 reactor::Result<reactor::Unit> enable_controller(const std::string& config,
                                                  const std::string& listen);
 

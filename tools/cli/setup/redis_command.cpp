@@ -121,7 +121,12 @@ sentinel down-after-milliseconds nemuri 3000
 sentinel failover-timeout nemuri 3000
 END
 fi
-! firewall-cmd -q --state 2>/dev/null || for when in '' --permanent; do firewall-cmd -q $when --add-port 7381-{port}/tcp; done
+if firewall-cmd -q --state 2>/dev/null; then
+  device=$(ip -o addr show to "$own" | awk '{{ print $2; exit }}')
+  zone=$(firewall-cmd --get-zone-of-interface "$device" 2>/dev/null) || zone=$(firewall-cmd --get-default-zone)
+  for when in '' --permanent; do firewall-cmd -q $when --zone "$zone" --add-port 7381-{port}/tcp; done
+fi
+! LC_ALL=C ufw status 2>/dev/null | grep -q '^Status: active' || ufw allow 7381:{port}/tcp comment nemuri-redis >/dev/null
 systemctl enable -q --now nemuri-redis nemuri-sentinel
 echo "$(uname -n): Redis and Sentinel run on the ports 7381 and {port}, with TLS."
 )sh";

@@ -99,7 +99,8 @@ int rotate_secrets(const std::string& config_file) {
   if (!replaced) return fail(kCommand, "repair this, and repeat the command");
   std::puts(
       "The pool has new authorities, keys and passwords. Hosts fetch them within seconds, or when "
-      "they wake. `nemuri doctor` names those that are behind.");
+      "they wake, and then replace the keys of their QEMUs. `nemuri doctor` names those that are "
+      "behind.");
   say_what_is_left(*config);
   return code;
 }

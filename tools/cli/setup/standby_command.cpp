@@ -44,6 +44,8 @@ end() {{
   state | base64 -d | as_owner tar -C {state} -xz
   nemuri run --check --config {config} >/dev/null
   [ -n "$unit" ] || {{ echo "$(uname -n): start the standby: nemuri run --config" {config}; return; }}
+  program=$(readlink -f "$(command -v nemuri)")
+  "${{program%/*/*}}/{open_ports}" {close_ports} {port} {address}
   systemctl enable -q --now "$unit"
   echo "$(uname -n): the standby runs. 'nemuri doctor' here checks that it reaches all hosts."
 }}
@@ -157,6 +159,8 @@ int add_standby(const StandbyOptions& options) {
   const std::string end = pem.value().substr(pem.value().rfind("-----BEGIN ") + 1);
   const std::string file = fs::absolute(options.config).lexically_normal();
   fmt::print(kStandbyScript, fmt::arg("address", options.address),
+             fmt::arg("port", all.front().port), fmt::arg("open_ports", kOpenPorts),
+             fmt::arg("close_ports", kClosePorts),
              fmt::arg("state", actors::shell_word(config->drivers.state_dir)),
              fmt::arg("config", actors::shell_word(file)), fmt::arg("unit", unit_of(file)),
              fmt::arg("owner", actors::shell_word(owner_of(config->drivers.state_dir))),

@@ -76,7 +76,7 @@ make_folder() {
   done
 }
 
-# Of the same kind as those of a join (tools/daemon/authorities.cpp), so that migrations are encrypted.
+# Of the kind `rsa` that a join makes (tools/agent/migration_tls.h), so that migrations are encrypted.
 make_qemu_certificates() (
   mkdir "$LAB/qemu-pki" && cd "$LAB/qemu-pki" || return 1
   issue() {

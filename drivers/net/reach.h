@@ -1,8 +1,9 @@
-// Checks whether an address answers at all, before libvirt connects to it.
+// Checks whether an address answers at all, without a thread.
 //
-// libvirt uses a blocking connect(), which nothing can stop. If the host is off, this blocks a
-// thread for two minutes, and also the end of our process. So this first tries the address without
-// a thread. After any answer, even a refusal, libvirt can connect.
+// The controller asks before libvirt connects. libvirt uses a blocking connect(), which nothing can
+// stop. If the host is off, this blocks a thread for two minutes, and also the end of our process.
+// So this first tries the address without a thread. After any answer, even a refusal, libvirt can
+// connect.
 #pragma once
 
 #include <cstdint>
@@ -15,11 +16,7 @@
 #include "drivers/net/libvirt_uri.h"
 #include "reactor/resolver.h"
 
-namespace drivers::libvirt {
-
-using net::Endpoint;
-using net::endpoint_of;
-using net::is_ssh;
+namespace drivers::net {
 
 enum class Echo {
   answer,   ///< also a refusal
@@ -54,4 +51,4 @@ class Reach {
   std::set<Question*> open_;                            ///< questions without an answer
 };
 
-}  // namespace drivers::libvirt
+}  // namespace drivers::net

@@ -1,4 +1,4 @@
-#include "drivers/libvirt/reach.h"
+#include "drivers/net/reach.h"
 
 #include <cctype>
 #include <memory>
@@ -7,7 +7,7 @@
 #include "actors/base/text.h"
 #include "reactor/timer.h"
 
-namespace drivers::libvirt {
+namespace drivers::net {
 
 namespace {
 
@@ -91,4 +91,4 @@ void Reach::answer(Question& question, Echo echo) {
   if (done) done(echo);
 }
 
-}  // namespace drivers::libvirt
+}  // namespace drivers::net
