@@ -58,6 +58,7 @@ class Planner {
       }
     }
     std::vector<VmId> out;
+    out.reserve(in_order.size());
     for (const auto& [since, id] : in_order)
       out.push_back(id);
     return out;

@@ -18,7 +18,7 @@ struct TailOptions {
   std::string since, until;  ///< for moment_of(); empty: not given
   bool json = false, verbose = false, follow = true;
 };
-int tail(const TailOptions& options);
+int tail(const TailOptions& given);
 
 struct StatusOptions {
   std::string socket, name;
