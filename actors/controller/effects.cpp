@@ -94,7 +94,11 @@ void Controller::carry_out(const effect::Search& effect) {
   const auto result = searches_.insert(searches_.end(), {effect.migration, {}});
   for (const HostId& host : effect.hosts)
     result->answers.push_back({host, std::nullopt});
-  search(effect.vm, result, 0);
+  if (!effect.dead) return search(effect.vm, result, 0);
+  ports_.wake.read(*effect.dead, [this, result, effect](const auto& power) {
+    if (value_of(power) == ports::Power::on) result->on_again = effect.dead;
+    search(effect.vm, result, 0);
+  });
 }
 
 void Controller::search(const VmId& vm, std::list<input::Searched>::iterator result,
@@ -133,7 +137,7 @@ void Controller::carry_out(const effect::Ping& effect) {
 
 void Controller::carry_out(const effect::PingWitness& effect) {
   ports_.hypervisor.ping(effect.witness, [this, host = effect.host](const auto& result) {
-    if (value_of(result) == true) put(input::WitnessAnswered{host});
+    if (value_of(result).value_or(false)) put(input::WitnessAnswered{host});
   });
 }
 

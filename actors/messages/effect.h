@@ -84,8 +84,9 @@ struct Search {
   std::optional<MigrationId> migration;  ///< none: the repair asks
   VmId vm;
   std::vector<HostId> hosts;
+  std::optional<HostId> dead{};  ///< this host cannot be asked, so its BMC is read first
   static void fields(auto& archive, auto& self) {
-    archive("migration", self.migration)("vm", self.vm)("hosts", self.hosts);
+    archive("migration", self.migration)("vm", self.vm)("hosts", self.hosts)("dead", self.dead);
   }
 };
 

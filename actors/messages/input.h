@@ -123,8 +123,9 @@ struct Searched {
   static constexpr auto kKind = "searched"sv;
   std::optional<MigrationId> migration;
   std::vector<HostAnswer> answers;
+  std::optional<HostId> on_again{};  ///< the dead host, if its BMC says "on"
   static void fields(auto& archive, auto& self) {
-    archive("migration", self.migration)("answers", self.answers);
+    archive("migration", self.migration)("answers", self.answers)("on_again", self.on_again);
   }
 };
 

@@ -2,6 +2,22 @@
 
 namespace actors {
 
+namespace {
+
+// A repair may wait minutes for another host's boot. Meanwhile the dead host can get its power back
+// without becoming reachable, and somebody can start the VM there. So its BMC is read before each
+// boot, unless the operator has vouched for the host.
+std::optional<HostId> host_to_confirm_off(const Pool& pool, const VmRepair& vm) {
+  const RepairPlan& plan = pool.repair->saved().plan;
+  const bool will_boot = vm.steps.front().boots() && !pool.vms.contains(vm.id);
+  if (!will_boot || !plan.declares_dead || plan.question.options.host_is_off) return std::nullopt;
+  const auto host = pool.hosts.find(plan.question.host.value_or(HostId{}));
+  if (host == pool.hosts.end() || host->second.actor.connected()) return std::nullopt;
+  return host->first;
+}
+
+}  // namespace
+
 void Repairs::take(const input::RepairAsked& event) {
   if (pool_.repair) return;
   pool_.repair.emplace(SavedRepair{.plan = event.plan, .until = context_.now + Repair::kTimeout});
@@ -91,7 +107,7 @@ void Repairs::carry_out(RepairOutcome::Ask ask) {
       return;
     }
     case search: {
-      effect::Search all{std::nullopt, vm->id, {}};
+      effect::Search all{std::nullopt, vm->id, {}, host_to_confirm_off(pool_, *vm)};
       for (const auto& [id, host] : pool_.hosts)
         if (host.actor.connected()) all.hosts.push_back(id);
       return context_.ask(std::move(all));

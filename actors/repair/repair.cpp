@@ -106,6 +106,8 @@ RepairOutcome Repair::take(Instant now, const RepairFacts& facts, const input::S
   if (const auto change = what_has_changed(*current(), found);
       change && step().action != RepairAction::autostart)
     return end_step(now, change);
+  if (found.on_again)
+    return wait(now, found.on_again->text + " answers or is off; its BMC says that it is on again");
   if (step().boots() && facts.vm_is_active)
     return retry(now, "all hosts confirm that the VM has ended");
   phase_ =

@@ -68,6 +68,22 @@ TEST_CASE("failover: a VM restarts on its own kind of CPU, even if it must share
   CHECK(pool.places() == "a3b2c3");
 }
 
+TEST_CASE("failover: no VM boots while the dead host is on again, but cannot be asked") {
+  ServerPool pool{OnFailure::restart};
+  pool.fail(FaultKind::host_dead, "h1");
+  pool.wait(2min);
+  REQUIRE(pool.places() == "a2c3");  // b waits for the boot of h4
+  pool.cut_off("h1");
+  pool.run.models().mend(FaultKind::host_dead, {"h1"});
+  pool.wait(6min);
+  REQUIRE(pool.pool().hosts.at({"h4"}).actor.answers());
+  CHECK(pool.places() == "a2c3");
+  CHECK(pool.tail.find("its BMC says that it is on again") != std::string::npos);
+  pool.reconnect("h1");
+  pool.wait_for(ReasonCode::repair_done);
+  CHECK(pool.places() == "a2b4c3");
+}
+
 TEST_CASE("failover: a pause holds it up") {
   ServerPool pool{OnFailure::restart};
   pool.run.controller().command(
