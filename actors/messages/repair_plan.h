@@ -82,11 +82,13 @@ struct VmRepair {
   Kib memory{};                             ///< of the definition that a step uses
   std::string disks_digest{};               ///< of the paths in that definition
   std::optional<ports::Binding> binding{};  ///< of that definition
+  std::optional<HostId> dead_host{};        ///< its last host, if that counts as dead
   bool boots() const { return std::ranges::any_of(steps, &RepairStep::boots); }
   static void fields(auto& archive, auto& self) {
     archive("id", self.id)("name", self.name)("why", self.why)("refused", self.refused);
     archive("copies", self.copies)("steps", self.steps)("memory_kib", self.memory);
     archive("disks_digest", self.disks_digest)("binding", self.binding);
+    archive("dead_host", self.dead_host);
   }
 };
 

@@ -250,6 +250,7 @@ std::set<VmId> vms_of(const Knowledge& known, const HostId& host, Liveness life)
 
 VmRepair repair_of(const Case& one) {
   VmRepair out{one.vm, one.facts.name, one.verdict.why, one.verdict.refused, {}, one.verdict.steps};
+  if (one.facts.kept_from_dead) out.dead_host = one.facts.kept_from;
   for (const Copy& copy : one.facts.copies)
     out.copies.push_back({copy.host, copy.state, copy.domain_id, to_text(copy)});
   for (const RepairStep& step : one.verdict.steps) {

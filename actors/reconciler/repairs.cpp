@@ -4,16 +4,18 @@ namespace actors {
 
 namespace {
 
-// A repair may wait minutes for another host's boot. Meanwhile the dead host can get its power back
-// without becoming reachable, and somebody can start the VM there. So its BMC is read before each
-// boot, unless the operator has vouched for the host.
+// A repair may wait minutes for another host's boot, and a VM that was left behind may be recovered
+// much later. Meanwhile its dead host can get power back without becoming reachable, and somebody
+// can start the VM there. So that host's BMC is read before each boot. Only `nemuri recover VM
+// --host-is-off` skips this, because a host may be on for hours while somebody repairs it.
 std::optional<HostId> host_to_confirm_off(const Pool& pool, const VmRepair& vm) {
   const RepairPlan& plan = pool.repair->saved().plan;
   const bool will_boot = vm.steps.front().boots() && !pool.vms.contains(vm.id);
-  if (!will_boot || !plan.declares_dead || plan.question.options.host_is_off) return std::nullopt;
-  const auto host = pool.hosts.find(plan.question.host.value_or(HostId{}));
-  if (host == pool.hosts.end() || host->second.actor.connected()) return std::nullopt;
-  return host->first;
+  const bool is_vouched_for = !plan.declares_dead && plan.question.options.host_is_off;
+  if (!will_boot || is_vouched_for) return std::nullopt;
+  const std::optional<HostId>& dead = plan.declares_dead ? plan.question.host : vm.dead_host;
+  if (!dead || !pool.hosts.contains(*dead) || pool.connected(*dead)) return std::nullopt;
+  return dead;
 }
 
 }  // namespace

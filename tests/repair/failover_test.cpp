@@ -84,6 +84,26 @@ TEST_CASE("failover: no VM boots while the dead host is on again, but cannot be 
   CHECK(pool.places() == "a2b4c3");
 }
 
+TEST_CASE("failover: a VM that was left behind does not boot while its dead host is on again") {
+  ServerPool pool{OnFailure::restart};
+  pool.run.controller().command(actors::input::MaintenanceAsked{{"h4"}});
+  pool.fail(FaultKind::host_dead, "h1");
+  pool.wait_for(ReasonCode::repair_done);
+  REQUIRE(pool.places() == "a2c3");
+  pool.cut_off("h1");
+  pool.run.models().mend(FaultKind::host_dead, {"h1"});
+  pool.run.controller().command(actors::input::MaintenanceAsked{{"h4"}, false});
+  pool.wait(5min);
+  actors::RepairOptions options;
+  SUBCASE("the operator says nothing about the host") {}
+  SUBCASE("the operator vouches for the host") {
+    options.host_is_off = true;
+  }
+  pool.run.recover({{}, "b", options}, {});
+  pool.wait(6min);
+  CHECK(pool.places() == std::string{options.host_is_off ? "a2b4c3" : "a2c3"});
+}
+
 TEST_CASE("failover: a pause holds it up") {
   ServerPool pool{OnFailure::restart};
   pool.run.controller().command(
