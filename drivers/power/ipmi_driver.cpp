@@ -268,7 +268,8 @@ std::vector<std::uint8_t> bytes_of(const std::string& raw_answer) {
   return out;
 }
 
-// IPMI 2.0 table 20-7.
+// True if the ACPI state that the BMC reports is a sleep that keeps the memory (S1 to S3).
+// Source: IPMI 2.0 table 20-7.
 bool is_acpi_sleep(std::uint8_t system_state) {
   constexpr unsigned kS1 = 0x01, kS3 = 0x03, kS1ToS3 = 0x08, kSleeping = 0x09;
   const unsigned state = system_state & 0x7fU;

@@ -73,7 +73,8 @@ class World {
   /// Defines the VM on the host, and starts it.
   void add(Name vm, Name host, std::int64_t mcores = 50, std::int64_t gib = 2);
   void define(Name vm, Name host, std::int64_t gib = 2);
-  /// Defines the VM on its host `on`. A later add() or start keeps this model.
+  /// Defines a VM on the host `model.on`, without starting it. Use this for a VM with a binding or
+  /// a CPU mode, and then call add() with its name.
   void define(const drivers::sim::VmModel& model);
   void load(Name vm, std::int64_t mcores) { sim().want(vm_at(vm), mcores * 1'000); }
   void load_all(std::int64_t mcores) {

@@ -81,7 +81,8 @@ reactor::Fd lock_files() {
   return folder;
 }
 
-// A host that is an issuer has replaced the key for which the controller signs QEMU's certificates.
+// Drops the controller's certificates for QEMU if this host signs its own (migration_tls.h). They
+// belong to a key that the host has replaced.
 drivers::PkiFiles without_superseded(drivers::PkiFiles files) {
   const bool is_issuer =
       std::ranges::count(files, drivers::kQemuIssuer, &drivers::PkiFile::name) > 0 ||
