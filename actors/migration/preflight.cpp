@@ -4,11 +4,10 @@
 
 #include <algorithm>
 #include <array>
-#include <map>
 #include <utility>
 
 #include "actors/base/text.h"
-#include "actors/memory/ledger.h"
+#include "actors/migration/checks.h"
 #include "actors/migration/resources.h"
 
 namespace actors::preflight {
@@ -29,55 +28,7 @@ constexpr std::int64_t kQemuRecovers = 3'000'000;      // first version with mig
 constexpr std::int64_t kLibvirtGivesDevice = 10'001'000, kQemuUsesDevice = 8'000'000;
 constexpr std::int64_t kStreamsWithPostcopy = 10'001'000;  // 7.2 accepts this pair, and may crash
 constexpr std::int64_t kMinor = 1'000;  // libvirt's version numbers: 8.5.0 is 8005000
-constexpr Kib kUsualHugePage{2'048}, kGiganticPage{1 << 20};
 constexpr reactor::Duration kClocksApart{1'000};
-
-bool precopy_is_safe(const Move& move) {
-  if (move.is_paused) return true;  // the fault is in how QEMU tracks the writes of a guest
-  const ports::HostCapabilities* source = move.source.capabilities;
-  return move.vm.virt != "qemu" || !source || source->qemu_version >= kEmulatedPrecopy;
-}
-
-/// Collects the findings of at least one severity. It skips the texts of others, which is faster.
-class Report {
- public:
-  Report(const Move& move, Severity min) : move_(move), least_(min) {}
-
-  template <class... Args>
-  void add(Severity severity, Check check, std::string_view fix, fmt::format_string<Args...> what,
-           Args&&... args) {
-    if (weigh(severity) < least_) return;
-    add({check, severity, fmt::format(what, std::forward<Args>(args)...), std::string{fix}});
-  }
-  void add(Finding finding) {
-    const auto severity = weigh(finding.severity);
-    if (!severity || severity < least_) return;
-    if (std::exchange(finding.severity, *severity) != severity)
-      finding.what += "; a precopy is unsafe, too, because the VM runs without KVM";
-    found_.push_back(std::move(finding));
-  }
-  bool said(std::string_view what) const {
-    return std::ranges::count(found_, what, &Finding::what) > 0;
-  }
-  std::vector<Finding> take() && { return std::move(found_); }
-  const std::vector<Finding>& found() const { return found_; }
-
- private:
-  /// None: the finding does not matter for this migration.
-  std::optional<Severity> weigh(Severity severity) const {
-    if (severity != precopy) return severity;
-    if (!may_be_postcopy(move_.mode)) return std::nullopt;
-    return precopy_is_safe(move_) ? precopy : no;
-  }
-
-  const Move& move_;
-  Severity least_;
-  std::vector<Finding> found_;
-};
-
-const HostFacts* facts_of(const HostSide& side) {
-  return side.info && side.info->facts ? &*side.info->facts : nullptr;
-}
 
 const ports::InventoryVm* listed(const Move& move) {
   if (!move.source.info) return nullptr;
@@ -103,8 +54,7 @@ TieText text_of(BlockerKind kind) {
     case BlockerKind::shared_memory: return {Check::memory_kind, "remove it from the VM"};
     case BlockerKind::file_memory:
       return {Check::memory_kind, "use <source type='memfd'/> in <memoryBacking>"};
-    case BlockerKind::gigantic_pages:
-      return {Check::memory_kind, "use pages of 2 MiB in <memoryBacking>"};
+    case BlockerKind::gigantic_pages: return {Check::memory_kind, kUseSmallerPages};
     case BlockerKind::encrypted_memory:
       return {Check::memory_kind, "not possible with this QEMU; leave the VM where it is"};
     case BlockerKind::cpu_not_migratable:
@@ -281,76 +231,6 @@ void userfaultfd(const Move& move, Report& report) {
              "on {} only root may use userfaultfd, which postcopy needs", host);
 }
 
-Kib default_page_size(const HostSide& side) {
-  const auto& layout = layout_of(side.info);
-  return layout && layout->default_page_size > Kib{} ? layout->default_page_size : kUsualHugePage;
-}
-
-// A bare <hugepages/> takes each host's default size. QEMU migrates only between equal sizes.
-void default_pages(const Move& move, Report& report) {
-  const auto has_default = [](const ports::BoundMemory& part) { return part.page_size == Kib{}; };
-  if (!move.vm.binding || std::ranges::none_of(move.vm.binding->memory, has_default)) return;
-  const Kib here = default_page_size(move.source), there = default_page_size(move.target);
-  if (here != there && layout_of(move.source.info) && layout_of(move.target.info))
-    report.add(no, Check::memory_kind, "name the size in <hugepages>, and restart the VM",
-               "its huge pages have {} KiB, but on {} they would have {} KiB", here.count,
-               move.target.host.text, there.count);
-  else if (here >= kGiganticPage)
-    report.add(precopy, Check::memory_kind, text_of(BlockerKind::gigantic_pages).fix,
-               "huge pages of 1 GiB or more: no postcopy");
-}
-
-// Finds what the target lacks even without other VMs. Its admission counts those.
-void memory_budgets(const Move& move, Report& report) {
-  const auto& layout = layout_of(move.target.info);
-  if (!move.vm.binding || !layout) return;
-  const MemoryLedger empty{move.target.info->memory - layout->huge_pages(), layout};
-  auto why = empty.why_not_bound(bindings_of(move.vm.binding));
-  if (!why) return;
-  why->about = move.target.host.text;
-  report.add(no, Check::memory_kind,
-             "reserve more huge pages there, or change <hugepages> or <numatune> of the VM", "{}",
-             to_text(*why));
-}
-
-// Programs other than VMs can use huge pages, too. Only libvirt's count of free pages shows that.
-void huge_pages(const Move& move, Report& report) {
-  if (!move.target.capabilities || !move.vm.binding) return;
-  std::map<Kib, Kib> by_page_size;
-  for (const ports::BoundMemory& part : move.vm.binding->memory)
-    if (part.page_size)
-      by_page_size[*part.page_size > Kib{} ? *part.page_size : default_page_size(move.target)] +=
-          part.size;
-  const std::string& host = move.target.host.text;
-  for (const auto& [size, memory] : by_page_size) {
-    const auto& there = move.target.capabilities->huge_pages;
-    const auto pages = std::ranges::find(there, size, &ports::FreePages::size);
-    const std::int64_t wanted = memory.count / size.count;
-    const auto fix = fmt::format("reserve {} pages there (vm.nr_hugepages)", wanted);
-    if (pages == there.end())
-      report.add(no, Check::memory_kind, fix, "{} has no huge pages of {} KiB", host, size.count);
-    else if (pages->free < wanted)
-      report.add(warning, Check::memory_kind, fix,
-                 "{} has {} huge pages of {} KiB free, the VM needs {}", host, pages->free,
-                 size.count, wanted);
-  }
-}
-
-void memory(const Move& move, Report& report) {
-  const HostSide& to = move.target;
-  if (!to.capabilities) return;
-  const Kib total =
-      to.info ? std::min(to.info->memory, to.capabilities->memory) : to.capabilities->memory;
-  const std::int64_t need = move.vm.memory.count / 1024;
-  if (total < move.vm.memory)
-    report.add(no, Check::memory, "give the VM less memory, or the host more",
-               "it needs {} MiB, but {} has {} MiB in all", need, to.host.text, total.count / 1024);
-  else if (to.capabilities->free < ordinary_part(move.vm.memory, move.vm.binding))
-    report.add(warning, Check::memory, "nothing to do if caches use the rest",
-               "it needs {} MiB, but {} has {} MiB free", need, to.host.text,
-               to.capabilities->free.count / 1024);
-}
-
 // A definition with the same name and the same UUID is the VM's own. libvirt replaces it.
 void name(const Move& move, Report& report) {
   const std::string& host = move.target.host.text;
@@ -403,87 +283,6 @@ void same_host(const Move& move, Report& report) {
              move.target.host.text, as_name(uuid));
 }
 
-void address(const Move& move, Report& report) {
-  const HostSide& to = move.target;
-  const HostFacts* facts = facts_of(to);
-  if (facts && facts->address_here == false)
-    report.add(no, Check::address, "correct --migration-address of its agent",
-               "the migration address {} is on no interface of {}", to.info->migration_address,
-               to.host.text);
-  if (!to.silent_port || (move.source.probe && move.source.probe->closed_ports)) return;
-  const HostFacts ports = facts ? *facts : HostFacts{};
-  report.add(
-      warning, Check::address,
-      fmt::format("open ports {} to {} between the hosts", ports.first_port, ports.last_port),
-      "the migration address of {}, port {}, does not answer this machine", to.host.text,
-      *to.silent_port);
-}
-
-// The source's agent has tried the ports. The target's agent answers, so its host is up.
-void closed_ports(const Move& move, Report& report) {
-  const ports::ProbeResult* probe = move.source.probe;
-  const HostFacts* facts = facts_of(move.target);
-  if (!probe || !probe->closed_ports || !facts || !move.target.probe) return;
-  const ports::HostInfo& target = *move.target.info;
-  const auto check = [&](const ports::TcpPort& port, const std::string& needed) {
-    if (std::ranges::count(*probe->closed_ports, port) == 0) return;
-    report.add(no, Check::address,
-               fmt::format("open TCP {} in the firewall of {}", needed, move.target.host.text),
-               "port {} of {} is closed for {}", needed, move.target.host.text,
-               move.source.host.text);
-  };
-  check({target.address, ports::kLibvirtPort}, std::to_string(ports::kLibvirtPort));
-  check({target.migration_address, facts->last_port},
-        fmt::format("{}-{}", facts->first_port, facts->last_port));
-}
-
-struct TlsOfHosts {
-  ports::MigrationTls source, target;
-};
-
-/// None: nemuri does not ask for TLS in this migration.
-std::optional<TlsOfHosts> tls_of(const Move& move) {
-  const HostFacts *from = facts_of(move.source), *to = facts_of(move.target);
-  if (!move.wants_tls || move.by_manager || !from || !to) return std::nullopt;
-  if (from->migration_tls != true || to->migration_tls != true) return std::nullopt;
-  return TlsOfHosts{from->tls.value_or(ports::MigrationTls{}),
-                    to->tls.value_or(ports::MigrationTls{})};
-}
-
-// libvirt would only say "TLS handshake failed", and leave the reason in a log of QEMU.
-void handshake(const Move& move, Report& report) {
-  const auto tls = tls_of(move);
-  if (!tls) return;
-  const auto check = [&](const HostSide& side, const ports::MigrationTls& own) {
-    if (!own.fault) return;
-    report.add(no, Check::qemu,
-               "check its clock, its crypto policy and /etc/pki/qemu, then type there: systemctl "
-               "start nemuri-renew",
-               "TLS does not work for QEMU on {}: {}", side.host.text, in_quotes(*own.fault));
-  };
-  check(move.source, tls->source);
-  check(move.target, tls->target);
-  if (tls->target.kind == ports::TlsKind::rsa && !tls->source.allows_rsa)
-    report.add(
-        no, Check::qemu,
-        "wait a minute for a new certificate; if none comes, upgrade nemuri-agent on " +
-            move.target.host.text,
-        "the crypto policy of {} forbids RSA key exchange, which the certificate of {} needs",
-        move.source.host.text, move.target.host.text);
-}
-
-// A postcopy sends each page once, over the main connection. GnuTLS renews the key after 2^24
-// records, and QEMU makes two records of a page, so that is after 32 GiB. The rest is a margin for
-// the pages that are sent before the switch, or again after a resume.
-void rekey(const Move& move, Report& report) {
-  constexpr std::int64_t kMaxGib = 24;
-  if (move.vm.memory <= Kib{kMaxGib << 20} || !may_crash_at_rekey(move)) return;
-  report.add(precopy, Check::qemu,
-             "install libvirt 11.6 or later on one of the two hosts, and add that host again",
-             "{} encrypts with TLS 1.3, which crashes QEMU in a postcopy of more than {} GiB",
-             move.target.host.text, kMaxGib);
-}
-
 void clock(const Move& move, Report& report) {
   constexpr auto kFix = "run chrony or systemd-timesyncd on all hosts";
   const HostFacts* facts = facts_of(move.target);
@@ -526,6 +325,12 @@ std::optional<Finding> first_finding(const Move& move, Severity min) {
 }
 
 }  // namespace
+
+bool precopy_is_safe(const Move& move) {
+  if (move.is_paused) return true;  // the fault is in how QEMU tracks the writes of a guest
+  const ports::HostCapabilities* source = move.source.capabilities;
+  return move.vm.virt != "qemu" || !source || source->qemu_version >= kEmulatedPrecopy;
+}
 
 std::string version_text(std::int64_t number) {
   return fmt::format("{}.{}.{}", number / 1'000'000, number / kMinor % kMinor, number % kMinor);
@@ -580,26 +385,6 @@ ports::MigrationMode safe_mode(const Move& move) {
        {blockers, default_pages, libvirt, qemu, equal_versions, lock_manager, userfaultfd, rekey})
     check(move, report);
   return report.found().empty() ? move.mode : MigrationMode::precopy;
-}
-
-bool may_crash_at_rekey(const Move& move) {
-  const auto tls = tls_of(move);
-  return tls && tls->target.kind == ports::TlsKind::tls13 &&
-         tls->source.kind != ports::TlsKind::tls12;
-}
-
-// A QEMU that waits for a migration would take the agent's connection for the source. libvirt gives
-// each one the lowest free port, so the last port of a large range is unused.
-std::vector<ports::TcpPort> ports_to_check(const ports::HostInfo& target,
-                                           std::string_view libvirt_uri) {
-  constexpr std::int64_t kLargeRange = 16;
-  std::vector<ports::TcpPort> out;
-  if (!target.facts || !target.facts->access_list) return out;
-  if (libvirt_uri == "qemu+tls://" + ports::in_uri(target.address) + "/system")
-    out.push_back({target.address, ports::kLibvirtPort});
-  if (target.facts->last_port - target.facts->first_port >= kLargeRange)
-    out.push_back({target.migration_address, target.facts->last_port});
-  return out;
 }
 
 // After the switch, only one connection carries data.

@@ -18,6 +18,7 @@
 #include "actors/inventory/inventory.h"
 #include "actors/migration/migration.h"
 #include "actors/migration/preflight.h"
+#include "actors/pool/migration_speed.h"
 #include "actors/pool/rule_groups.h"
 #include "actors/ports/store.h"
 #include "actors/repair/repair.h"
@@ -263,32 +264,8 @@ struct DeferredMove {
   }
 };
 
-/// The speed of the slower network card. None: an agent does not know that of its host.
-std::optional<std::int64_t> link_mbit(const Host& source, const Host& target);
-
 /// False also if one of the versions is not known. Point releases do not count.
 bool has_older_qemu(const Host& host, const Host& than);
-
-bool can_encrypt(const Host& source, const Host& target);
-/// What one connection of a migration carries at most. Source: libvirt.md §8.
-std::int64_t stream_mbit(const Host& source, const Host& target);
-
-/// How fast the last migrations were that had a link for themselves.
-class MigrationSpeed {
- public:
-  void add(Kib sent, Duration took);
-  /// What one migration sends in a second; above 0. Before the first one, the network cards tell.
-  Kib between(const Host& source, const Host& target) const;
-  /// For one pass from this host.
-  Duration time_for(Kib memory, const Host& source) const;
-  static void fields(auto& archive, auto& self) {
-    archive("sent_kib", self.sent_)("took_ms", self.took_);
-  }
-
- private:
-  Kib sent_;
-  Duration took_{};
-};
 
 /// True if a pattern matches the VM's name, its UUID, or a label in its definition.
 bool is_named(const std::vector<std::string>& patterns, const VmId& id, const Vm& vm);

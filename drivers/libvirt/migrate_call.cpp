@@ -135,10 +135,9 @@ void keep_paused(const Conn& conn, const MigrateCall& call, DomainState before,
     static_cast<void>(act(conn, {{}, call.vm, actors::ports::DomainAct::suspend}, nullptr));
 }
 
-// True if the target answered but its copy was gone, or its QEMU got SIGTERM (`virsh destroy`).
-// The target's events show both, too. The error only adds evidence for the case that they are late.
 // True if somebody has ended the VM's copy on the target. QEMU has no error code for its own end,
-// so this also looks for a line of its log, which no locale translates.
+// so this also looks for a line of its log, which no locale translates. The target's events show
+// the same, but they may be late.
 bool ended_at_target(const Fault& fault) {
   return fault.code == VIR_ERR_NO_DOMAIN ||
          fault.text.find("terminating on signal 15") != std::string::npos;

@@ -115,17 +115,13 @@ class InUse(ToolsTest):
     def test_the_advice_about_saved_memory_and_cpus(self):
         self.begin(awake=("h1", "h2"))
         self.virsh("h2", f"define {self.file('a', tiny_vm('a'))}; start a; managedsave a")
-        files = {"VM.xml": self.file("a", self.virsh("h2", "dumpxml", "a")),
-                 "ALL-DOMCAPABILITIES.xml": self.file("all", "".join(self.virsh(host, "domcapabilities") for host in self.lab.names))}
-        self.virsh("h1", "create", files["VM.xml"])
+        definition = self.file("a", self.virsh("h2", "dumpxml", "a"))
+        self.virsh("h1", "create", definition)
         self.follow_advice("a", "managedsave-remove", "h2")
-        # All hosts of a lab have one CPU, so the doctor never prints these.
+        # All hosts of a lab have one CPU, so the doctor never prints this. The room follows its advice on a common model.
         source = (INPUTS.parents[2] / "actors/migration/preflight.cpp").read_text()
-        lines = re.findall("`virsh (hypervisor-cpu[^`]*)`", re.sub(r'"\s+"', "", source))
-        self.assertEqual(len(lines), 2)
-        for line in lines:
-            said = self.virsh("h2", *(files.get(word, word) for word in line.split()), check=False)
-            self.assertRegex(said, "<cpu |CPU described in")
+        (line,) = re.findall("`virsh (hypervisor-cpu[^`]*)`", re.sub(r'"\s+"', "", source))
+        self.assertIn("CPU described in", self.virsh("h2", *line.replace("VM.xml", definition).split(), check=False))
 
     def test_the_hook_refuses_a_second_copy_and_fails_open(self):
         self.begin(awake=("h1", "h2"))
