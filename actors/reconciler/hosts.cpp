@@ -186,6 +186,16 @@ Host* Hosts::twin_of(const Host& host, const std::string& identity, const auto& 
   return nullptr;
 }
 
+// Returns the other host of conf.yaml whose machine has written this info, if there is one. A host
+// that took such an info would also take that machine's boot id, and so lock its owner out.
+const Host* Hosts::owner_of_machine(const Host& host, const ports::HostInfo& info) {
+  const std::string machine = info.facts ? info.facts->machine.value_or("") : "";
+  if (machine == host.actor.record().machine()) return nullptr;
+  return twin_of(host, machine, [&](const Host& other) {
+    return other.position && other.actor.record().machine() == machine;
+  });
+}
+
 // Two agents with the same boot id run on the same machine. An agent with a wrong --host may have
 // written this info. The host's own agent may replace it, so we read a rejected info again soon.
 void Hosts::take(const input::InfoRead& event) {
@@ -209,6 +219,8 @@ void Hosts::take(const input::InfoRead& event) {
         *host,
         {.code = other_machine, .detail = known ? pool_.libvirt_uri(*host) : "its earlier address"},
         soon);
+  if (const Host* owner = owner_of_machine(*host, info))
+    return reject_twin(*host, *owner, soon, true);
   const bool same = known && known->facts == info.facts && known->memory == info.memory;
   tell(event.host, [&](HostActor& actor) { actor.take(turn(), info); });
   same ? inspector_.judge_listed(*host) : inspector_.judge_around(*host);

@@ -55,6 +55,7 @@ class Hosts {
   void meet(const HostId& id, const input::HostRecords& records);
   void index(const Host& host, bool indexed);
   Host* twin_of(const Host& host, const std::string& identity, const auto& counts);
+  const Host* owner_of_machine(const Host& host, const ports::HostInfo& info);
   void reject(const Host& host, const Reason& why, Duration pause);
   void reject_twin(const Host& host, const Host& twin, Duration pause, bool by_machine);
 

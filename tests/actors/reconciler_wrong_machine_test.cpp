@@ -62,6 +62,24 @@ TEST_CASE("manual: an agent had the name of a sleeping host that Redis forgot: n
   CHECK_FALSE(world.seen("s1").actor.info());
 }
 
+TEST_CASE("manual: a host boots with the name of a sleeping one: it is used again afterwards") {
+  World world = world_of_people();
+  world.give(input::HostWanted{{"s1"}});
+  REQUIRE(world.run_until([&] { return world.state("s1") == HostState::awake; }));
+  world.give(input::HostReleased{{"s1"}});
+  REQUIRE(world.run_until([&] { return asleep(world); }));
+  world.run(1min);
+  ports::HostInfo next_boot = *world.seen("wh1").actor.info();
+  next_boot.boot = {"the next boot of wh1"};
+  world.give(input::InfoRead{{"s1"}, next_boot});
+  world.run(100ms);
+  CHECK(world.count("s1", ReasonCode::same_machine) == 1);
+  world.give(input::InfoRead{{"wh1"}, next_boot});
+  world.run(100ms);
+  CHECK(world.count("wh1", ReasonCode::same_machine) == 0);
+  CHECK(world.seen("wh1").actor.record().boot() == next_boot.boot);
+}
+
 TEST_CASE("manual: a host whose info names the boot of another host does not count as connected") {
   World world = quiet_world(1);
   ports::HostInfo claim = *world.seen("wh1").actor.info();
