@@ -6,7 +6,7 @@ namespace actors::repair {
 
 void FactCollector::look(Findings findings, Done done) {
   const At look = looks_.insert(looks_.end(), {std::move(findings), std::move(done)});
-  const auto& host = look->findings.question.host;
+  const std::optional<HostId> host = host_to_read(known_(), look->findings.question);
   if (!host) return begin(look, std::nullopt);
   if (look->findings.as_if_off) return begin(look, ports::Power::off);
   wake_.read(*host, [this, look](const auto& power) {

@@ -85,7 +85,7 @@ class Assessor {
       if (host.actor.connected()) continue;
       if (is_dead(pool_, id, dead_)) {
         if (!is_gone(copy.state)) one.facts.interrupted = true;
-      } else if ((may_hide(pool_, host, one.vm) && !went_down_without(host, copy)) ||
+      } else if ((may_hide(pool_, host, one.vm) && !went_down_without(one, host, copy)) ||
                  (copy.is_shut_off() && !can_wake(host))) {
         one.facts.silent = id;
       } else if (copy.is_shut_off() && std::ranges::count(one.facts.copies, id, &Copy::host) == 0) {
@@ -95,10 +95,12 @@ class Assessor {
     }
   }
 
-  // The VMs of a dead host need not wait for a host that boots, or fails to.
-  bool went_down_without(const Host& host, const actors::Copy& copy) const {
+  // The VMs of a dead host need not wait for a host that boots, or fails to. The repair itself may
+  // have woken that host, before it checks its plan.
+  bool went_down_without(const Case& one, const Host& host, const actors::Copy& copy) const {
     const auto& info = host.actor.info();
-    return dead_ && is_gone(copy.state) && info && info->state == ports::AgentState::down;
+    const bool is_of_dead_host = dead_ || one.facts.kept_from_dead;
+    return is_of_dead_host && is_gone(copy.state) && info && info->state == ports::AgentState::down;
   }
 
   static bool can_wake(const Host& host) {
@@ -305,10 +307,23 @@ Work work_on(const Pool& pool, const VmId& vm, const std::optional<HostId>& dead
   return migration->repairs_itself() ? Work::repairs : Work::none;
 }
 
+std::optional<HostId> host_to_read(const Knowledge& known, const RepairQuestion& question) {
+  if (question.host) return question.host;
+  const KeptDefinition* kept = known.definitions.find(question.vm);
+  if (!kept || kept->gone_at || !is_dead(known.pool, kept->host, std::nullopt)) return std::nullopt;
+  return kept->host;
+}
+
 void open_cases(const Knowledge& known, std::optional<ports::Power> power, Findings& findings) {
-  const auto& [host, vm, options] = findings.question;
+  const auto& [asked_host, vm, options] = findings.question;
+  const std::optional<HostId> host = host_to_read(known, findings.question);
   if (!host) return findings.cases.push_back({vm});
   const HostFacts facts = host_facts(known, *host, power, findings.as_if_off);
+  if (!asked_host) {
+    Case& one = findings.cases.emplace_back(Case{vm});
+    if (judge(facts, {}).life != Liveness::dead) one.facts.maybe_back = host;
+    return;
+  }
   findings.life = judge(facts, options);
   const Liveness life = findings.life.life;
   findings.declares_dead = life == Liveness::dead && !facts.known_dead;

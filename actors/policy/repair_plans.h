@@ -32,7 +32,9 @@ struct Knowledge {
   const Definitions& definitions;
 };
 
-/// Judges the host, if the question has one, and adds an empty case for each VM to ask for.
+/// The host whose power the answer depends on: the one in the question, or the VM's dead host.
+std::optional<HostId> host_to_read(const Knowledge& known, const RepairQuestion& question);
+/// Judges that host, if there is one, and adds an empty case for each VM to ask for.
 /// `power`: what that host's BMC says.
 void open_cases(const Knowledge& known, std::optional<ports::Power> power, Findings& findings);
 /// Judges each case, when it has the answers of the hosts.

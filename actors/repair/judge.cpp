@@ -54,6 +54,11 @@ class Judge {
           "may run on {0}, which conf.yaml no longer names. If {0} is off, add "
           "--host-is-off.",
           vm_.unlisted->text);
+    if (vm_.maybe_back && complete_.empty() && !options_.host_is_off)
+      return plan_.refuse(
+          "was on {0}, which counts as dead, but no BMC proves that it is still off. If you are "
+          "sure that the VM does not run on {0}, add --host-is-off.",
+          vm_.maybe_back->text);
     if (vm_.work == Work::migrates) return plan_.refuse("is migrating. Wait for the end.");
     if (vm_.work == Work::repairs)
       return plan_.refuse("is being repaired by nemuri. See nemuri tail.");
@@ -218,8 +223,14 @@ HostVerdict judge(const HostFacts& host, const RepairOptions& options) {
   if (host.power == Power::asleep)
     return is(Liveness::unclear,
               " is suspended, says its BMC, so its VMs may continue. Switch it off.");
-  if (host.known_dead) return is(Liveness::dead, " already counts as dead.");
   const bool reads_off = host.power == Power::off && host.powers_off;
+  // An earlier proof, or the operator's earlier word, does not show that the host is still off.
+  const bool is_still_off = options.host_is_off || (reads_off && !host.bmc_is_unproven);
+  if (host.known_dead && is_still_off) return is(Liveness::dead, " already counts as dead.");
+  if (host.known_dead)
+    return is(Liveness::unclear,
+              " counts as dead, but no BMC proves that it is still off. Make sure that nobody has "
+              "switched it on, then add --host-is-off.");
   if (reads_off && !host.bmc_is_unproven && host.steady_in == Duration{})
     return is(Liveness::dead, " is off, says its BMC.");
   if (options.host_is_off)

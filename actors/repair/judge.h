@@ -35,8 +35,9 @@ enum class Work { none, migrates, repairs, starts };
 struct VmFacts {
   std::string name;  ///< as a word of a command
   std::vector<Copy> copies{};
-  std::optional<HostId> silent{};    ///< does not answer, and may have the VM
-  std::optional<HostId> unlisted{};  ///< may have the VM, and conf.yaml no longer names it
+  std::optional<HostId> silent{};      ///< does not answer, and may have the VM
+  std::optional<HostId> unlisted{};    ///< may have the VM, and conf.yaml no longer names it
+  std::optional<HostId> maybe_back{};  ///< the VM's dead host, if it may be on again
   Work work = Work::none;
   bool stranded = false;       ///< nemuri's own migration of it is broken
   bool interrupted = false;    ///< it was lost in a migration, or it ran on a dead host

@@ -162,6 +162,11 @@ std::optional<Verdict> Planner::why_not_new(const Copy* best,
         from.text, definition->tie, how_to_untie(*definition, from, !best && vm_.kept_from_dead),
         vm_.name);
   if (to) return std::nullopt;
+  if (const auto& binding = definition->needs.binding; binding && !binding->memory.empty())
+    return refuse(
+        "fits on no host, because it needs huge pages or certain NUMA nodes. `nemuri explain HOST` "
+        "shows what is booked there. Make room, and type `nemuri recover {}`.",
+        vm_.name);
   return refuse(
       "fits on no host. Stop another VM, end a maintenance, or type `nemuri recover {} --on HOST`.",
       vm_.name);

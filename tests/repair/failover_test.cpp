@@ -104,6 +104,35 @@ TEST_CASE("failover: a VM that was left behind does not boot while its dead host
   CHECK(pool.places() == std::string{options.host_is_off ? "a2b4c3" : "a2c3"});
 }
 
+TEST_CASE("recover: the operator's word that a host is off counts for one command only") {
+  Scenario scenario = ServerPool::scenario(OnFailure::alert, {});
+  scenario.hosts[0].plan.reads_power = scenario.settings.hosts[0].reads_power = false;
+  ServerPool pool{scenario};
+  pool.run.controller().command(actors::input::MaintenanceAsked{{"h4"}});
+  pool.fail(FaultKind::host_dead, "h1");
+  pool.wait(2min);
+  pool.run.recover({{}, "h1", {.host_is_off = true}}, {});
+  pool.wait_for(ReasonCode::repair_done);
+  REQUIRE(pool.places() == "a2c3");
+  REQUIRE(pool.pool().hosts.at({"h1"}).actor.record().is_dead());
+  pool.run.controller().command(actors::input::MaintenanceAsked{{"h4"}, false});
+  pool.wait(5min);
+
+  std::string name;
+  SUBCASE("the host") {
+    name = "h1";
+  }
+  SUBCASE("the VM that was left behind") {
+    name = "b";
+  }
+  pool.run.recover({{}, name, {}}, {});
+  pool.wait(6min);
+  CHECK(pool.places() == "a2c3");
+  pool.run.recover({{}, name, {.host_is_off = true}}, {});
+  pool.wait(6min);
+  CHECK(pool.places() == "a2b4c3");
+}
+
 TEST_CASE("failover: a pause holds it up") {
   ServerPool pool{OnFailure::restart};
   pool.run.controller().command(

@@ -248,6 +248,14 @@ TEST_CASE("recover: the VMs of a dead host") {
       {"UEFI", {}, "no: because it has UEFI", {}, of_dead_host(true, "has UEFI")},
       {"UEFI, restored", {}, "create h3", kOnH3, of_dead_host(true, "has UEFI")},
       {"no room", {}, "no: fits on no host", {}, full},
+      {"no huge pages",
+       {},
+       "no: because it needs huge pages",
+       {},
+       [&](VmFacts& vm) {
+         full(vm);
+         vm.kept.value().needs.binding = ports::Binding{.memory = {{.page_size = Kib{}}}};
+       }},
   });
 }
 
@@ -318,7 +326,17 @@ TEST_CASE("recover: a host is dead only by its BMC, or by the operator's word") 
       {{.name = "sleeps", .sleeps = true, .powers_off = true, .power = Power::off},
        sleeps,
        Liveness::dead},
-      {{.name = "known", .known_dead = true}, Liveness::dead, Liveness::dead}};
+      {{.name = "dead, without a BMC", .known_dead = true}, unclear, Liveness::dead},
+      {{.name = "dead, and off, says a strange BMC",
+        .known_dead = true,
+        .powers_off = true,
+        .power = Power::off,
+        .bmc_is_unproven = true},
+       unclear,
+       Liveness::dead},
+      {{.name = "dead, and still off", .known_dead = true, .powers_off = true, .power = Power::off},
+       Liveness::dead,
+       Liveness::dead}};
   for (const HostRow& row : rows) {
     INFO(row.host.name);
     CHECK(judge(row.host, {}).life == row.by_itself);
