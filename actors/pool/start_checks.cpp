@@ -286,10 +286,18 @@ std::optional<Twin> twin_of(reactor::Instant now, const Pool& pool, const HostId
     const Host& host = found->second;
     return host.actor.connected() || (pool.agent_reports(now, host) && host.load.names(id));
   };
-  for (const auto& [id, copy] : pool.inventory.at(vm.vm).copies)
-    if (is_seen(vm.vm, id) && (runs_here(copy.state) || runs_in_part(copy.state)) &&
-        !copy.is_superseded())
-      return Twin{vm.vm, id, "it already runs on " + id.text};
+  for (const auto& [id, copy] : pool.inventory.at(vm.vm).copies) {
+    const bool may_run = runs_here(copy.state) || runs_in_part(copy.state);
+    if (!may_run || copy.is_superseded() || id == here || !pool.hosts.contains(id)) continue;
+    if (is_seen(vm.vm, id)) return Twin{vm.vm, id, "it already runs on " + id.text};
+    // On a silent host, only QEMU's locks would stop a second copy.
+    if (lacks_disk_locks(pool) && !pool.hosts.at(id).actor.record().is_dead())
+      return Twin{vm.vm, id,
+                  "it may still run on " + id.text +
+                      ", which does not answer, and the storage has no locks; if that host is off, "
+                      "type `nemuri recover " +
+                      id.text + "`"};
+  }
   for (const auto& [id, host] : pool.hosts) {
     const auto same = host.use.names.lower_bound({vm.name, {}});
     if (same != host.use.names.end() && same->first == vm.name && same->second != vm.vm &&

@@ -33,6 +33,22 @@ TEST_CASE("hook: a start is refused for the UUID, name or disk of a VM on a host
   CHECK(objection("s2", "a", "a", "nbd://nas/a") == "");
 }
 
+TEST_CASE("hook: without disk locks, a start is also refused for a VM on a silent host") {
+  World world{pool_of(0, 2)};
+  world.host("s2").lockless_mounts = std::vector<std::string>{"/srv/vms"};
+  world.add("a", "s1");
+  world.add("b", "s2");
+  world.run(5s);
+  world.cut_off("s1");
+  world.run(1min);
+  world.give(input::AgentReply{{.host = {"s2"},
+                                .kind = ports::ReplyKind::starting,
+                                .start = ports::InventoryVm{.vm = vm_id("a"), .name = "a"}}});
+  world.run(100ms);
+  const auto objection = world.effects<effect::Probe>("s2").back().command.objection;
+  CHECK(objection.value_or("").starts_with("it may still run on s1"));
+}
+
 TEST_CASE("twice: two VMs that write to one disk raise the alert until one of them ends") {
   World world{pool_of(0, 2)};
   world.vm("a").disks = world.vm("b").disks = {"nbd://nas/a"};
