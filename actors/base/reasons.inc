@@ -441,12 +441,12 @@ ROW(vm_restarted, "started again on {about}; its memory is lost"),
 
 // Pool.
 ROW(no_host_free,
-    "overloaded: {0p} for {1d} (limit {2p}), but no other host has room, or rules forbid it"),
+    "overloaded: {0p} for {1d} (limit {2p}), but no other host can take a VM; `nemuri explain VM` says why"),
 ROW(vm_fills_host,
     "overloaded: {0p} for {1d} (limit {2p}), but it has only one VM, and no other host would give "
     "that VM more CPU"),
 ROW(no_vm_may_leave,
-    "overloaded: {0p} for {1d} (limit {2p}), but none of its busy VMs may leave now"),
+    "overloaded: {0p} for {1d} (limit {2p}), but none of its busy VMs may leave; `nemuri explain VM` says why"),
 ROW(leading_pool, "this controller leads the pool, epoch {0n}"),
 ROW(pool_not_leading, "{detail}; nemuri moves no VM and puts no host to sleep"),
 ROW(standing_by, "{about} leads the pool; this controller takes over if that one fails"),
