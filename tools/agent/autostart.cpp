@@ -35,8 +35,15 @@ bool has_run(virDomainPtr domain) {
 struct Listed {
   drivers::Owned<virDomain> domain;
   actors::VmId vm;
-  bool is_managed = true;
 };
+
+// The definition of a VM that is starting may be unreadable for long (drivers/job_lock.h).
+bool is_unmanaged_and_off(virDomainPtr domain) {
+  if (virDomainIsActive(domain) != 0) return false;
+  const auto xml = drivers::take_text(virDomainGetXMLDesc(domain, 0));
+  const auto facts = drivers::xml::read_domain(xml.value_or(""));
+  return facts && std::ranges::count(facts->requirements.labels, actors::ports::kLeaveAlone) > 0;
+}
 
 // Also removes the entries of VMs that have run or are gone.
 std::vector<Listed> read_list(virConnectPtr connection, const std::string& state_dir) {
@@ -52,17 +59,11 @@ std::vector<Listed> read_list(virConnectPtr connection, const std::string& state
       unlink((folder + entry).c_str());
       continue;
     }
-    const auto xml =
-        domain ? drivers::take_text(virDomainGetXMLDesc(domain.get(), 0)) : std::nullopt;
-    const auto facts = drivers::xml::read_domain(xml.value_or(""));
-    if (!facts) continue;
-    const actors::VmId& vm = facts->requirements.vm;
-    if (access(ended_file(state_dir, vm).c_str(), F_OK) == 0 ||
-        std::ranges::count(out, vm, &Listed::vm) > 0)
-      continue;
-    const bool is_managed =
-        std::ranges::count(facts->requirements.labels, actors::ports::kLeaveAlone) == 0;
-    out.push_back({std::move(domain), vm, is_managed});
+    if (!domain) continue;
+    const actors::VmId vm = drivers::id_of(domain.get());
+    if (access(ended_file(state_dir, vm).c_str(), F_OK) != 0 &&
+        std::ranges::count(out, vm, &Listed::vm) == 0)
+      out.push_back({std::move(domain), vm});
   }
   return out;
 }
@@ -85,7 +86,7 @@ void end_autostart(const std::string& state_dir, const actors::VmId& vm) {
 bool start_unmanaged(virConnectPtr connection, const std::string& state_dir, bool last_try) {
   bool all = true;
   for (const Listed& one : read_list(connection, state_dir)) {
-    if (one.is_managed || virDomainCreate(one.domain.get()) == 0) continue;
+    if (!is_unmanaged_and_off(one.domain.get()) || virDomainCreate(one.domain.get()) == 0) continue;
     const std::string why = virGetLastErrorMessage();
     drivers::log::warn("cannot start {}, and {}: {}", virDomainGetName(one.domain.get()),
                        last_try ? "gives up" : "tries again", why);
