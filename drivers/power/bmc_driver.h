@@ -10,7 +10,7 @@
 // - Sessions. The session, and what the protocol has learnt about the device, serve all calls. The
 //   driver starts over after a refusal, and each hour, because firmware and its settings change.
 //   It logs out when it is destroyed.
-// - Passwords. A refused password is not sent again for a minute (`Password` in secret.h).
+// - Passwords. A refused password is held back for a while (`Password` in secret.h).
 //
 // A wake succeeds as soon as the BMC accepts it. Some BMCs show the new state a minute later, and
 // others drop the request. So the callers read the state and repeat the wake, as for Wake-on-LAN.

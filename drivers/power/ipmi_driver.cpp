@@ -37,6 +37,7 @@ struct LoginFailure {
   const char* advice;
 };
 using LoginCause = LoginFailure::Cause;
+constexpr std::string_view kRefusedSession = "Error in open session response";
 constexpr auto kLoginFailures = std::to_array<LoginFailure>(
     {{"Address lookup", LoginCause::no_access, "cannot resolve this name"},
      {"insufficient resources", LoginCause::no_access, "the BMC has no free session"},
@@ -45,7 +46,7 @@ constexpr auto kLoginFailures = std::to_array<LoginFailure>(
       "the BMC does not let this user in; it has to exist, with privilege OPERATOR or more"},
      {"is not what we requested 0x", LoginCause::wrong_device,
       "the BMC answers with another cipher suite, so it may be a false one; check the address"},
-     {"Error in open session response", LoginCause::cipher_suite,
+     {kRefusedSession, LoginCause::cipher_suite,
       "the BMC takes neither cipher suite 3 nor 17; enable one of them for the privilege OPERATOR, "
       "because nemuri uses no weaker suite"},
      {"does not support IPMI v2", LoginCause::wrong_device,
@@ -63,9 +64,10 @@ const LoginFailure* login_failure_of(const os::ChildResult& run) {
   return nullptr;
 }
 
-bool lacks_cipher_suite(const os::ChildResult& run) {
-  const LoginFailure* failure = login_failure_of(run);
-  return failure != nullptr && failure->cause == LoginCause::cipher_suite;
+// BMCs give many reasons for a suite that they lack. Intel's S2600 boards even say "insufficient
+// resources" (github.com/siderolabs/sidero/issues/926).
+bool may_lack_cipher_suite(const os::ChildResult& run) {
+  return login_failure_of(run) != nullptr && has_printed(run, kRefusedSession);
 }
 
 // Every user can see the arguments, so ipmitool reads the password from its file. Without -v, it
@@ -222,9 +224,14 @@ Result<IpmiReply> Ipmi::request(std::initializer_list<int> bytes, const Deadline
     return ipmitool_.run({argv, deadline.left()}, deadline.stop());
   };
   const os::ChildResult run = run_ipmitool();
-  if (settings_.cipher_suite || !lacks_cipher_suite(run)) return reply_of(run);
-  cipher_suite_ = cipher_suite_ == kSha1Suite ? kSha256Suite : kSha1Suite;
-  return reply_of(run_ipmitool());
+  if (settings_.cipher_suite || !may_lack_cipher_suite(run)) return reply_of(run);
+  const std::int64_t first_suite = cipher_suite_;
+  cipher_suite_ = first_suite == kSha1Suite ? kSha256Suite : kSha1Suite;
+  const os::ChildResult second_run = run_ipmitool();
+  const bool is_full = login_failure_of(run)->cause == LoginCause::no_access;
+  if (!is_full || !may_lack_cipher_suite(second_run)) return reply_of(second_run);
+  cipher_suite_ = first_suite;
+  return reply_of(run);
 }
 
 Result<IpmiReply> Ipmi::reply_of(const os::ChildResult& run) {

@@ -74,8 +74,10 @@ Result<http::Answer> RedfishClient::ask(const Deadline& deadline, Method method,
   if (!login_)
     if (const auto fault = log_in(deadline, password.value())) return *fault;
   auto result = send(deadline, method, path, body);
+  const bool is_stopgap = login_->is_stopgap;
+  if (is_stopgap || is_unauthorized(result)) log_out(deadline);
   if (!is_unauthorized(result)) return result;
-  log_out(deadline);
+  if (is_stopgap) return Error{Errc::unreachable, "the BMC is too busy for a login"};
   return password_.refused(*fault_of(result));
 }
 
@@ -95,7 +97,8 @@ std::optional<Error> RedfishClient::log_in(const Deadline& deadline, const std::
   }
   const http::Answer& answer = result.value();
   if (refuses_login(answer)) return password_.refused(*fault_of(answer));
-  login_ = Login{password};
+  login_ =
+      Login{.password = password, .is_stopgap = answer.is_overloaded() && !has_no_sessions(answer)};
   if (!answer.good() || answer.auth_token.empty()) return std::nullopt;
   login_->token = answer.auth_token;
   login_->session = redfish::path_of(answer.location);

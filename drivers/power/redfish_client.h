@@ -37,8 +37,9 @@ class RedfishClient {
  private:
   struct Login {
     std::string password;
-    std::string token{};    ///< empty: the BMC gives no session, so each request has the password
-    std::string session{};  ///< the path for the logout; empty: there is none
+    std::string token{};      ///< empty: the BMC gives no session, so each request has the password
+    std::string session{};    ///< the path for the logout; empty: there is none
+    bool is_stopgap = false;  ///< the BMC was too busy for a session; the next request tries again
   };
 
   std::optional<reactor::Error> log_in(const Deadline& deadline, const std::string& password);

@@ -2,8 +2,10 @@
 
 #include <unistd.h>
 
+#include <algorithm>
 #include <cstdlib>
 #include <map>
+#include <utility>
 
 #include "reactor/fd.h"
 
@@ -112,20 +114,25 @@ Result<std::string> ipmi_password_file(const std::string& source) {
   return secret_file(source);
 }
 
+reactor::Duration next_hold(reactor::Duration last_hold, reactor::Duration since_last_refusal) {
+  constexpr reactor::Duration kFirst = std::chrono::minutes{1}, kLongest = std::chrono::minutes{16};
+  const bool is_in_a_row = since_last_refusal <= last_hold + kLongest;
+  return is_in_a_row ? std::clamp(2 * last_hold, kFirst, kLongest) : kFirst;
+}
+
 Result<std::string> Password::read() {
-  constexpr std::chrono::minutes kHoldBack{1};
   auto password = read_secret(source_);
   if (!password.ok()) return password;
-  const bool is_new = password.value() != last_read_;
-  if (is_new || std::chrono::steady_clock::now() - refused_at_ >= kHoldBack) refusal_.reset();
-  last_read_ = password.value();
-  if (refusal_) return *refusal_;
+  if (std::exchange(last_read_, password.value()) != password.value()) hold_ = {};
+  if (std::chrono::steady_clock::now() - refused_at_ < hold_) return refusal_;
   return password;
 }
 
 Error Password::refused(Error why) {
+  const auto now = std::chrono::steady_clock::now();
+  hold_ = next_hold(hold_, std::chrono::ceil<reactor::Duration>(now - refused_at_));
+  refused_at_ = now;
   refusal_ = why;
-  refused_at_ = std::chrono::steady_clock::now();
   return why;
 }
 

@@ -5,7 +5,6 @@
 #pragma once
 
 #include <chrono>
-#include <optional>
 #include <set>
 #include <string>
 
@@ -27,9 +26,13 @@ reactor::Result<std::string> secret_file(const std::string& source);
 /// The same, but also refuses a password that is too long for IPMI.
 reactor::Result<std::string> ipmi_password_file(const std::string& source);
 
+/// How long a password is held back after a refusal. This is an exponential backoff, from one
+/// minute to 16. `last_hold` is 0 for the first refusal.
+reactor::Duration next_hold(reactor::Duration last_hold, reactor::Duration since_last_refusal);
+
 /// The password of one device. Devices lock an account after a few failed logins, and then no
-/// password wakes the host. So nemuri holds a password back for a minute after the device has
-/// refused it. A new password in the file is sent at once.
+/// password wakes the host. So nemuri holds a password back after the device has refused it. A new
+/// password in the file is sent at once.
 class Password {
  public:
   explicit Password(std::string source) : source_(std::move(source)) {}
@@ -41,7 +44,8 @@ class Password {
 
  private:
   std::string source_, last_read_;
-  std::optional<reactor::Error> refusal_;  ///< of `last_read_`
+  reactor::Error refusal_{};  ///< of `last_read_`; counts only during the hold
+  reactor::Duration hold_{};
   std::chrono::steady_clock::time_point refused_at_;
 };
 

@@ -456,6 +456,21 @@ TEST_CASE("ipmi: the BMC has only cipher suite 17: found without a setting, and 
   CHECK(suites.asked() == "3 17 17 ");
 }
 
+TEST_CASE("ipmi: a lack of resources may mean a missing cipher suite, or a BMC that is full") {
+  const SimBmc bmc;
+  const SwappedSuites suites;
+  Fixture fixture;
+  Relay relay{fixture.running, bmc.port};
+  relay.hides_cause = true;
+  BmcDriver driver{fixture.running.loop, through(relay, bmc.settings())};
+  CHECK(answer_of<Unit>(fixture.running, [&](auto done) { driver.wake(done); }).ok());
+  CHECK(suites.asked() == "3 17 ");
+  relay.pleads_full = true;
+  const auto cut = answer_of<Unit>(fixture.running, [&](auto done) { driver.power_off(done); });
+  CHECK(cut.error().code == Errc::unreachable);
+  CHECK(cut.error().detail.find("no free session") != std::string::npos);
+}
+
 TEST_CASE("ipmi: the BMC has neither cipher suite: no weaker one is tried") {
   const SimBmc bmc;
   const SwappedSuites suites;

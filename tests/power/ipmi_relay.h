@@ -43,6 +43,8 @@ class Relay {
   bool deaf = false;            ///< nothing gets through
   bool downgrades = false;      ///< the BMC seems to choose cipher suite 0
   bool refuses_suites = false;  ///< the BMC seems to have no cipher suite that was asked for
+  bool pleads_full = false;     ///< the BMC refuses each session with "insufficient resources"
+  bool hides_cause = false;     ///< the same, but only for a session that it refuses anyway
 
  private:
   static sockaddr_in loopback(std::int64_t port) {
@@ -85,6 +87,9 @@ class Relay {
         room[32] = room[40] = room[48] = 0;  // the three algorithms; IPMI 2.0 table 13-10
       if (refuses_suites && room[4] == kRmcpPlus && room[5] == kOpenSessionResponse)
         room[17] = 0x11;  // the status "no cipher suite match"; IPMI 2.0 table 13-15
+      if (room[4] == kRmcpPlus && room[5] == kOpenSessionResponse &&
+          (pleads_full || (hides_cause && room[17] != 0)))
+        room[17] = 0x01;
       if (!deaf) send_to(front_, room.data(), n, from_);
     }
   }

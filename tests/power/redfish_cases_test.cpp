@@ -69,6 +69,14 @@ TEST_CASE("redfish cases: a login that fails without refusing the password is fo
   }
 }
 
+TEST_CASE("redfish cases: a BMC that is too busy for a session is asked for one again") {
+  Case it{"session-400", fixed("POST " + kSessions, 503)};
+  CHECK(it.driver.wake().ok());
+  const auto logins = it.asked("POST " + kSessions);
+  CHECK(it.driver.wake().ok());
+  CHECK(it.asked("POST " + kSessions) > logins);
+}
+
 TEST_CASE("redfish cases: after 400, a wrong password is tried once by each kind of login") {
   Case it{"session-400"};
   it.driver.secret.write("not-the-one");

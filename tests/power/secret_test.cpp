@@ -116,3 +116,13 @@ TEST_CASE("secret: a name without a slash: a credential of systemd's") {
   fixture.file("hunter2\n", 0444);
   fixture.says("bmc", "has mode 0444");
 }
+
+TEST_CASE(
+    "secret: the hold of a refused password doubles up to a limit, and ends after a calm time") {
+  using drivers::power::next_hold;
+  using std::chrono::minutes;
+  CHECK(next_hold({}, minutes{600}) == minutes{1});
+  CHECK(next_hold(minutes{1}, minutes{1}) == minutes{2});
+  CHECK(next_hold(minutes{16}, minutes{20}) == minutes{16});
+  CHECK(next_hold(minutes{4}, minutes{60}) == minutes{1});
+}
