@@ -31,6 +31,7 @@ PROGRAMS = {
           is-enabled*virtqemud*) [ -e modular ] ;;
           is-*) exit 1 ;;
           "show -P LoadState"*) if grep -qsx "$4" masked; then echo masked; else echo loaded; fi ;;
+          "start nemuri-ports.service") usr/libexec/nemuri/setup-host ports ;;
           stop*d.service) touch stopped ;;
           start*d.service) ! { [ -e fails ] && sh fails; } && rm stopped ;;
         esac""",
@@ -98,6 +99,19 @@ class Host:
         write(f"{self.root}/masked", "libvirtd.socket\nlibvirtd-tls.socket\n")
         write(f"{self.root}/etc/default/libvirtd", 'LIBVIRTD_ARGS="--listen"\n')
         write(f"{self.root}/etc/libvirt/libvirtd.conf", "listen_tls = 0\nlisten_tcp = 1\n")
+
+    def activate_ufw(self, *rules):
+        """Returns the file with its rules."""
+        write(f"{self.root}/ufw", "".join(f"ufw {rule}\n" for rule in rules))
+        write(f"{self.root}/etc/ufw/ufw.conf", "ENABLED=yes\n")
+        write(f"{self.root}/bin/ufw", """#!/bin/sh
+            case $1 in
+              status) echo Status: active ;;
+              show) cat $NEMURI_ROOT/ufw ;;
+              delete) shift; sed -i "\\|^ufw $*$|d" $NEMURI_ROOT/ufw ;;
+              *) echo "ufw $*" | sed 's/ comment .*//' >>$NEMURI_ROOT/ufw ;;
+            esac""", 0o755)
+        return f"{self.root}/ufw"
 
     def set_crypto_policy(self, overrides):
         write(f"{self.root}/policy", f"[overrides]\n{overrides}\n")
@@ -178,17 +192,30 @@ class Setup(unittest.TestCase):
         write(f"{root}/sys/class/net/br0/bridge/stp_state", "1\n")
         self.assertIn('nmcli connection modify "lan" bridge.stp no', self.succeeds(self.host.type(self.line("srv2"))))
         self.succeeds(self.host.type("nemuri-agent --leave"))
+        rule = "rule family=ipv4 source address=127.0.1.2 port port=49152-49215 protocol=tcp accept"
         for expected in ("enable -q virtproxyd-tls.socket", "HUP --kill-who=main virtqemud.service", "setsebool -P virt_use_nfs on",
-                         *(f"--permanent {change}{port}/tcp" for change in ("--zone internal --add-port ", "--zone=internal --remove-port=")
-                           for port in (16514, "49152-49215"))):
+                         "--permanent --zone internal --add-port 16514/tcp", "--permanent --zone=internal --remove-port=16514/tcp",
+                         f"--permanent --zone internal --add-rich-rule {rule}", f"--permanent --zone=internal --remove-rich-rule={rule}"):
             self.assertIn(expected, read(f"{root}/calls"))
 
     def test_ufw_gets_the_missing_rules_and_loses_only_those(self):
-        write(f"{self.host.root}/bin/ufw", """#!/bin/sh
-            case $1 in status) echo Status: active;; show) echo "ufw allow 16514/tcp";; *) echo "$*" >>$NEMURI_ROOT/ufw; esac""", 0o755)
-        self.assertIn("ufw now allows 49152:49215/tcp", self.succeeds(self.host.type(self.line("srv2"))))
+        rules = self.host.activate_ufw("allow 16514/tcp")
+        self.assertIn("ufw now allows 49152:49215/tcp for the pool's machines", self.succeeds(self.host.type(self.line("srv2"))))
+        self.assertIn("ufw allow from 127.0.1.2 to any port 49152:49215 proto tcp\n", read(rules))
+        self.assertNotIn("49152:49215/tcp", read(rules))
         self.succeeds(self.host.type("nemuri-agent --leave"))
-        self.assertEqual(read(f"{self.host.root}/ufw"), "allow 49152:49215/tcp comment nemuri\ndelete allow 49152:49215/tcp\n")
+        self.assertEqual(read(rules), "ufw allow 16514/tcp\n")
+
+    def test_ufw_follows_the_pool_also_if_it_is_enabled_later(self):
+        self.succeeds(self.host.type(self.line("srv2")))
+        rules = self.host.activate_ufw()
+        self.until(lambda: self.host.renew() and "from 127.0.1.2 to" in read(rules))
+        settings = read(self.config)
+        for allowed, is_open in (("192.0.2.0/24", True), ("", False)):
+            write(self.config, settings + f"firewall: {{allow: [{allowed}]}}\n")
+            self.controller.send_signal(signal.SIGHUP)
+            self.until(lambda: self.host.renew() and ("from 192.0.2.0/24 to" in read(rules)) == is_open)
+        self.assertIn("from 127.0.1.2 to", read(rules))
 
     def test_the_bmc_is_found_on_any_channel(self):
         write(f"{self.host.root}/bin/ipmitool", """#!/bin/sh
@@ -216,6 +243,8 @@ class Setup(unittest.TestCase):
                 (False, "masked", "libvirtd.socket", "libvirtd can open no port"),
                 (False, "listeners", "LISTEN *:16514", "another program listens"),
                 (False, conf, 'tls_allowed_dn_list = ["CN=a"]', "remove tls_allowed_dn_list"),
+                (False, conf, "tls_no_verify_certificate = 1", "remove tls_no_verify_certificate"),
+                (False, "etc/libvirt/qemu.conf", "default_tls_x509_verify = 0", "set migrate_tls_x509_verify = 1"),
                 (False, "etc/libvirt/qemu.conf", 'group = "nemuri-missing"', "group does not exist"),
                 (False, "bin/virsh", "#!/bin/sh\nexit 1", "libvirt does not answer"),
                 (False, "bin/nft", "#!/bin/sh\nexit 1", "nftables does not take"),
@@ -232,6 +261,17 @@ class Setup(unittest.TestCase):
                 self.assertEqual(host.files(), before)
                 self.assertNotRegex(read(f"{host.root}/calls"), r"(?m)^(?!show|is-).")
         self.assertEqual(self.hosts(), [])
+        self.succeeds(self.host.type(line))
+
+    def test_libvirtd_does_not_restart_while_a_vm_arrives(self):
+        write(f"{self.host.root}/bin/sleep", "#!/bin/sh\n", 0o755)
+        write(f"{self.host.root}/bin/virsh", """#!/bin/sh
+            case $1 in list) echo vm1;; domjobinfo) [ ! -e $NEMURI_ROOT/arrives ] && echo "Job type:    None";; esac""", 0o755)
+        write(f"{self.host.root}/arrives", "")
+        line = self.line("srv2")
+        self.fails(self.host.type(line), "a VM here migrates")
+        self.assertNotIn("stop", read(f"{self.host.root}/calls"))
+        os.remove(f"{self.host.root}/arrives")
         self.succeeds(self.host.type(line))
 
     def test_a_libvirtd_that_does_not_start_with_tls_runs_again_without(self):

@@ -197,7 +197,8 @@ give_them_a_past() {
       cp /etc/libvirt/libvirtd.conf /root/
       systemctl start libvirtd'
 }
-zone_has() { [ "$(on srv1 'firewall-cmd --zone internal --list-ports; firewall-cmd --permanent --zone internal --list-ports' | xargs)" = "$(echo "$1 $1" | xargs)" ]; }
+zone_has() { [ "$(on srv1 'firewall-cmd --zone internal --list-ports; firewall-cmd --permanent --zone internal --list-ports
+  firewall-cmd --zone internal --list-rich-rules; firewall-cmd --permanent --zone internal --list-rich-rules' | xargs)" = "$(echo "$1 $1" | xargs)" ]; }
 join_names_closed_port() {
   on srv1 'firewall-cmd --zone internal --remove-port 7379/tcp' && refuses srv2 "$(line_of srv2)" ':7379.*a firewall closes' &&
     on srv1 'firewall-cmd --reload'
@@ -288,9 +289,9 @@ was_encrypted() {
 }
 # srv2 is awake and empty, and the VM runs on srv1. nftables.service has flushed the rules of ufw.
 closed_port_is_named() {
-  on srv2 'ufw --force enable; ufw delete allow 49152:49215/tcp' &&
+  on srv2 'ufw --force enable; ufw prepend deny 49152:49215/tcp' &&
     soon refuses srv1 'timeout 20 nemuri migrate vm1 srv2 >&2' 'port 49152-49215 of srv2 is closed for srv1' &&
-    on srv1 'nemuri doctor vm1 || true' | grep 'open TCP 49152-49215 in the firewall of srv2' && on srv2 'ufw allow 49152:49215/tcp'
+    on srv1 'nemuri doctor vm1 || true' | grep 'open TCP 49152-49215 in the firewall of srv2' && on srv2 'ufw delete deny 49152:49215/tcp'
 }
 set_policy() { on srv2 "mkdir -p /etc/gnutls; printf '[overrides]\n$1\n' >/etc/gnutls/config"; }
 tls_is() { on "$1" 'cat /etc/nemuri/pki/qemu-tls' | grep "\"kind\":\"$2\""; }
@@ -305,13 +306,17 @@ cut_postcopy() {
 
 # The switch has the address 10.0.0.254, and is in no pool.
 stranger_reaches() { ip netns exec "$SWITCH" timeout 5 bash -c "exec 3<>/dev/tcp/$1/$2"; }
-# QEMU listens on one address, and GlusterFS on all.
-only_qemus_ports_are_closed() {
+# QEMU listens on one address, and GlusterFS on all. The pool reaches both.
+stranger_reaches_only() { # stranger_reaches_only LIST-OF-PORTS
   ip netns exec "$(network_of srv2)" python3 -c 'import socket, subprocess, sys
 with socket.create_server(("10.0.0.2", 49200)), socket.create_server(("", 49201)):
-    reached = [subprocess.run(["ip", "netns", "exec", network, "bash", "-c", f"exec 3<>/dev/tcp/10.0.0.2/{port}"]).returncode == 0
-               for network in sys.argv[1:] for port in (49200, 49201)]
-assert reached == [False, True, True, True], reached' "$SWITCH" "$(network_of srv3)"
+    reached = [[port for port in (49200, 49201) if subprocess.run(
+        ["ip", "netns", "exec", network, "timeout", "3", "bash", "-c", f"exec 3<>/dev/tcp/10.0.0.2/{port}"]).returncode == 0]
+        for network in sys.argv[2:]]
+assert reached == [eval(sys.argv[1]), [49200, 49201]], reached' "$1" "$SWITCH" "$(network_of srv3)"
+}
+only_qemus_ports_are_closed() {
+  on srv2 'ufw allow 49200:49201/tcp' && soon stranger_reaches_only '[49201]' && on srv2 'ufw delete allow 49200:49201/tcp'
 }
 allow_stranger() {
   on srv1 'echo "firewall: {allow: [10.0.0.254]}" >>/etc/nemuri/conf.yaml; systemctl reload nemuri' && soon stranger_reaches 10.0.0.2 16514 &&
@@ -391,7 +396,9 @@ check "so has libvirtd's old port" on srv2 'ss -Hltn | grep :16509'
 check "ufw has the ports of srv2" on srv2 'ufw status | grep 16514/tcp; ufw status | grep 49152:49215/tcp'
 check "libvirt refuses a client without the pool's certificate" soon stranger_is_refused
 check "a stranger does not reach libvirt" eval '! stranger_reaches 10.0.0.2 16514'
-check "nor QEMU, but other services" soon only_qemus_ports_are_closed
+check "nor a service that ufw has kept from it" soon stranger_reaches_only '[]'
+check "where ufw admits it, it reaches other services, but not QEMU" only_qemus_ports_are_closed
+check "firewalld admits the hosts that have joined later" soon on srv1 'firewall-cmd --zone internal --list-rich-rules | grep 10.0.0.3.*49152-49215'
 check "firewall.allow admits it" allow_stranger
 check "the table survives a start of nftables.service" eval "on srv2 'systemctl start nftables' && soon admits srv2 10.0.0.3"
 check "run --check names a password that it cannot read" password_of_root
