@@ -57,7 +57,7 @@ def boot_ids():
 
 
 def stranger_reaches(host, port):
-    return room("lan", host, "bash", "-c", f"exec 3<>/dev/tcp/10.77.0.{host[-1]}/{port} && echo yes", check=False) == "yes\n"
+    return room("lan", host, "timeout", "20", "bash", "-c", f"exec 3<>/dev/tcp/10.77.0.{host[-1]}/{port} && echo yes", check=False) == "yes\n"
 
 
 @contextlib.contextmanager
@@ -171,7 +171,9 @@ class Room(unittest.TestCase):
         joins = together(*(lambda host=host: on(host, "sh", input=re.search(f".*# on {host}$", lines, re.M)[0]) for host in HOSTS))
         print(*joins)
         self.assertNotIn("no way to wake", joins[1])
-        self.assertEqual(set(re.findall(r"(\S+)/tcp .*# nemuri", on("srv1", "ufw status"))), {"7379", "16514", "49152:49215"})
+        rules = on("srv1", "ufw status")
+        self.assertEqual(set(re.findall(r"(\S+)/tcp .*# nemuri", rules)), {"7379", "16514", "49152:49215"})
+        self.assertNotRegex(rules, "49152:49215.*Anywhere")
         for host in HOSTS:
             self.said(actor="host", name=host, to="awake")
         self.runs_well_on("srv2")
@@ -180,7 +182,10 @@ class Room(unittest.TestCase):
         listen = "systemd-run --slice={} systemd-socket-activate --accept -l 10.77.0.2:{} true"
         on("srv2", f"{listen.format('system', 49214)}; {listen.format('machine', 49215)}")
         soon(lambda: on("srv2", "ss -Hltn sport ge 49214 and sport le 49215").count("\n") == 2, "both listen")
+        self.assertFalse(stranger_reaches("srv2", 49214))  # as before the join
+        on("srv2", "ufw allow 49214:49215/tcp")
         self.assertEqual([stranger_reaches("srv2", port) for port in (16514, 49215, 49214)], [False, False, True])
+        on("srv2", "ufw delete allow 49214:49215/tcp")
 
     def test_3_doctor_finds_that_the_vm_can_move_but_not_return(self):
         report = on("srv1", quick_start(3))
@@ -203,10 +208,25 @@ class Room(unittest.TestCase):
         self.assertRegex(on("srv1", "nemuri explain vm1"), "srv1 .*could never return")
         self.runs_well_on("srv2")
 
+    def test_3_then_huge_pages_are_booked_and_nfs3_is_named(self):
+        on("srv2", "sysctl vm.nr_hugepages=100")
+        room("guest", "srv2", "vm5", "--cpu", "host-model", "--memorybacking", "hugepages=on", "--numatune", "0,mode=restrictive")
+        soon(lambda: re.search("huge pages of 2 MiB: 192 MiB of 200 MiB booked", on("srv1", "nemuri explain srv2")), "they are booked")
+        on("srv1", "mkdir /mnt/old; mount -o vers=3 srv1:/srv/vms /mnt/old")
+        soon(lambda: "/mnt/old is mounted by NFSv3" in on("srv1", "nemuri doctor vm5", check=False), "the doctor names the mount")
+        self.assertIn("not enough room in the huge pages", on("srv1", "umount /mnt/old; nemuri migrate vm5 srv1 2>&1", check=False))
+        on("srv1", "sysctl vm.nr_hugepages=100")
+        soon(lambda: "0 KiB of 200 MiB booked" in on("srv1", "nemuri explain srv1"), "srv1 reports its huge pages")
+        on("srv1", "nemuri migrate vm5 srv1")
+        self.assertRegex(on("srv1", "cat /proc/meminfo"), r"HugePages_Free: +4\n")
+        on("srv1", "virsh 'destroy vm5; undefine vm5'")
+        for host in HOSTS:
+            on(host, "sysctl vm.nr_hugepages=0")
+
     def test_4_the_planner_empties_srv2_with_doctors_cpu_while_apparmor_enforces(self):
         with captured("srv1") as packets:
             on("srv1", self.common_cpu.replace(" VM ", " vm1 "))
-            on("srv1", "nemuri stop --now vm1; nemuri start vm1")
+            on("srv1", "nemuri stop --now vm1; nemuri start vm1; nemuri inhibit --end vm1")
             begun = self.said(actor="vm", name="vm1", text="leaves srv2, so that the host can sleep")
             self.assertEqual(self.said(begun, actor="migration", name="vm1", to="complete")["from"], "copying")
             seen = os.pread(packets.fileno(), 1 << 30, 0)
@@ -223,8 +243,16 @@ class Room(unittest.TestCase):
         on("srv1", "nemuri sleep srv2")
         self.assertEqual([room("power", host) for host in HOSTS], ["on\n", "off\n"])
 
-    def test_6_a_migration_wakes_it(self):
+    # With libvirt 11, even a request for the definition of such a VM hangs.
+    def test_6_a_migration_wakes_it_beside_a_stuck_vm(self):
+        room("guest", "srv1", "vm6")
+        self.said(actor="vm", name="vm6", text="found on srv1")
+        on("srv1", "kill -STOP $(cat /run/libvirt/qemu/vm6.pid); systemd-run -q virsh domstats vm6 --balloon")
+        soon(lambda: "occupied" in on("srv1", "virsh domcontrol vm6"), "a call hangs")
         self.assertIn("waits until srv2 is awake", on("srv1", "nemuri migrate vm1 srv2"))
+        self.assertIn("vm6 on srv1 is not checked", on("srv1", "nemuri doctor", check=False))
+        self.assertFalse(self.tail.find(self.mark, actor="host", name="srv1", to="unreachable"))
+        on("srv1", "kill -CONT $(cat /run/libvirt/qemu/vm6.pid); virsh 'destroy vm6; undefine vm6'")
         self.runs_well_on("srv2")
 
     def test_6_all_hosts_reboot_but_the_nfs_server(self):
