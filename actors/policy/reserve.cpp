@@ -25,6 +25,16 @@ Duration longest_wake(const Pool& pool) {
   return longest > Duration{} ? longest : pool.settings.power.wake_method_timeout;
 }
 
+// Before a start, nemuri asks all awake hosts for the VM, and each counts as needed until it has
+// answered. A reserve stays one meanwhile. Otherwise nemuri would wake another, and the start would
+// wait for that host, and then ask all hosts again.
+bool is_unused(const Pool& pool, const Host& host) {
+  const auto is_only_asked = [&](const VmId& vm) {
+    return host.reserve && is_gone(pool.inventory.at(vm).on(host.name()).state);
+  };
+  return Pool::needed_by(host) == std::ranges::count_if(host.watched(), is_only_asked);
+}
+
 // A host that its VMs are leaving is on anyway, so it comes first.
 std::set<const Host*> for_failover(Instant now, const Pool& pool,
                                    const std::vector<const Host*>& spares) {
@@ -32,14 +42,13 @@ std::set<const Host*> for_failover(Instant now, const Pool& pool,
   ClusterView cluster{now, pool};
   std::vector<const HostView*> candidates;
   for (const HostView& host : cluster.hosts())
-    if (host.usable && host.vms == 0 && Pool::needed_by(*host.host) > 0)
-      candidates.push_back(&host);
+    if (host.usable && host.vms == 0 && !is_unused(pool, *host.host)) candidates.push_back(&host);
   for (const Host* host : spares)
     if (const HostView* view = cluster.find(*host); view->usable && view->vms == 0)
       candidates.push_back(view);
   std::set<const Host*> out;
   for (const HostView* view : failover_spares(cluster, std::move(candidates)))
-    if (Pool::needed_by(*view->host) == 0) out.insert(view->host);
+    if (is_unused(pool, *view->host)) out.insert(view->host);
   return out;
 }
 
@@ -88,7 +97,7 @@ std::vector<const Host*> spare_hosts(const Pool& pool) {
   std::vector<std::pair<Rank, const Host*>> ranked;
   ranked.reserve(pool.in_order().size());
   for (const Host* host : pool.in_order())
-    if (takes_vms(*host) && Pool::needed_by(*host) == 0 && host->terms.spare &&
+    if (takes_vms(*host) && is_unused(pool, *host) && host->terms.spare &&
         !host->actor.rejections().why_not_ready())
       ranked.emplace_back(Rank{ready_rank(*host), cost_of_keeping(host->actor), host->watts().idle,
                                rotate ? -host->actor.record().sleeps() : 0, *host->position},

@@ -1,4 +1,5 @@
 // Wake tests, the reserve, records of wakes: in a whole pool.
+#include "actors/policy/reserve.h"
 #include "tests/actors/pools.h"
 
 using namespace actors;
@@ -441,4 +442,19 @@ TEST_CASE("wake: it comes up in another boot: said, as it lost what it had in me
   boots_when_woken(world);
   REQUIRE(world.run_until([&] { return world.out("a"); }, 2min));
   CHECK(world.count("s1", ReasonCode::booted_instead) == 1);
+}
+
+TEST_CASE("reserve: a start, for which nemuri asks all awake hosts, wakes no second reserve") {
+  Settings settings = pool_of(1, 2);
+  settings.power.reserve = 1;
+  World world = with_vm(settings);
+  world.define("off", "wh1", 1);
+  world.run(2min);
+  REQUIRE(world.seen("s1").reserve);
+  REQUIRE(world.state("s2") == HostState::asleep);
+  world.give(input::StartAsked{vm_id("off"), {"wh1"}});
+  REQUIRE(world.run_until([&] { return !world.seen("s1").watched().empty(); }, 1s));
+  CHECK(spare_hosts(world.pool()).front()->name().text == "s1");
+  CHECK(world.run_until([&] { return world.place("off") == "wh1"; }, 10s));
+  CHECK(world.count("s2", ReasonCode::reserve_wanted) == 0);
 }
