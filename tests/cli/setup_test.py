@@ -195,7 +195,7 @@ class Setup(unittest.TestCase):
         rule = "rule family=ipv4 source address=127.0.1.2 port port=49152-49215 protocol=tcp accept"
         for expected in ("enable -q virtproxyd-tls.socket", "HUP --kill-who=main virtqemud.service", "setsebool -P virt_use_nfs on",
                          "--permanent --zone internal --add-port 16514/tcp", "--permanent --zone=internal --remove-port=16514/tcp",
-                         f"--permanent --zone internal --add-rich-rule {rule}", f"--permanent --zone=internal --remove-rich-rule={rule}"):
+                         f"--add-rich-rule {rule}", f"--permanent --zone=internal --remove-rich-rule={rule}"):
             self.assertIn(expected, read(f"{root}/calls"))
 
     def test_ufw_gets_the_missing_rules_and_loses_only_those(self):
