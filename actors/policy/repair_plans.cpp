@@ -324,7 +324,9 @@ void open_cases(const Knowledge& known, std::optional<ports::Power> power, Findi
     if (judge(facts, {}).life != Liveness::dead) one.facts.maybe_back = host;
     return;
   }
-  findings.life = judge(facts, options);
+  // A dead host from which nothing is left to start needs no new proof that it is off.
+  const bool is_settled = facts.known_dead && vms_of(known, *host, Liveness::dead).empty();
+  findings.life = judge(facts, is_settled ? RepairOptions{.host_is_off = true} : options);
   const Liveness life = findings.life.life;
   findings.declares_dead = life == Liveness::dead && !facts.known_dead;
   if (life != Liveness::dead && life != Liveness::answers) return;
