@@ -33,7 +33,8 @@ void default_pages(const Move& move, Report& report) {
                "huge pages of 1 GiB or more: no postcopy");
 }
 
-// Finds what the target lacks even without other VMs. Its admission counts those.
+// Checks that the VM's huge pages and NUMA nodes would fit on the target if the target were empty.
+// The target's admission later counts the VMs that are there.
 void memory_budgets(const Move& move, Report& report) {
   const auto& layout = layout_of(move.target.info);
   if (!move.vm.binding || !layout) return;
@@ -46,7 +47,8 @@ void memory_budgets(const Move& move, Report& report) {
              to_text(*why));
 }
 
-// Programs other than VMs can use huge pages, too. Only libvirt's count of free pages shows that.
+// Checks that the target has enough free huge pages of each size. It uses libvirt's count, because
+// the ledger does not know the pages of other programs than VMs.
 void huge_pages(const Move& move, Report& report) {
   if (!move.target.capabilities || !move.vm.binding) return;
   std::map<Kib, Kib> by_page_size;

@@ -23,7 +23,7 @@ class MigrationSpeed {
   void add(Kib sent, Duration took);
   /// What one migration sends in a second; above 0. Before the first one, the network cards tell.
   Kib between(const Host& source, const Host& target) const;
-  /// For one pass from this host.
+  /// How long this host needs to send so much memory once.
   Duration time_for(Kib memory, const Host& source) const;
   static void fields(auto& archive, auto& self) {
     archive("sent_kib", self.sent_)("took_ms", self.took_);
