@@ -54,6 +54,8 @@ test_hosts() {
   check "up 2" "$LAB" up 2 --capacity 1,0.8
   check "a second up is refused" not "$LAB" up 1
   check "each libvirt answers from the root side" both_answer
+  check "the bridge has not taken the MAC address of a host's link" \
+    prints 1 grep -cxFf /sys/class/net/labbr/address <(cat /sys/class/net/lab*/address)
   check "conf names the wake command" grep -q 'exec: \[.*/tools/lab, wake, h2\]' <("$LAB" conf)
   check "the host reads its CPU usage" "$LAB" in h2 sh -c \
     'cat /run/nemuri/cgroup/cpuacct.usage 2>/dev/null || grep usage_usec /run/nemuri/cgroup/cpu.stat'

@@ -3,8 +3,11 @@
 
 # The bridge is also the machine-wide lock: the kernel lets one caller make it, and there can be only
 # one lab, as the addresses are given. Its alias names the folder of the lab it belongs to.
+#
+# The bridge gets a MAC address of its own. Otherwise it takes the lowest one of its links, which
+# changes when a host boots. The other hosts then send to the old address for half a minute.
 make_bridge() {
-  ip link add "$BRIDGE" type bridge 2>/dev/null || return 1
+  ip link add "$BRIDGE" address 02:00:00:ab:00:fe type bridge 2>/dev/null || return 1
   ip link set "$BRIDGE" alias "$LAB" up && ip addr add "$SUBNET.254/24" dev "$BRIDGE"
 }
 bridge_owner() { cat "/sys/class/net/$BRIDGE/ifalias" 2>/dev/null; }
