@@ -32,7 +32,7 @@ migration:
   mode: precopy                   # never depend on two hosts; busy guests are slowed down instead
 
 memory:
-  reclaim: true                   # take file cache from guests, so that more hosts can sleep
+  reclaim: true                   # move cold memory to swap, so that more hosts can sleep
 
 power:
   failover_hosts: 1               # enough memory stays awake for the VMs of one failed host

@@ -238,7 +238,9 @@ struct Settings {
   std::int64_t admission_max_cpu_pct = 85;
   Kib memory_reserve{512LL * 1024};
   Kib vm_overhead{};  ///< what QEMU needs beside the memory of a VM, unless the reserve covers it
-  bool reclaim = false;  ///< memory.reclaim
+  bool reclaim = false;                ///< memory.reclaim
+  Duration cold_after{3'600'000};      ///< memory.cold_after
+  std::int64_t swap_writes_pct = 100;  ///< memory.swap_writes_per_day, of a host's RAM
   Duration ticket_timeout{60'000};
   Duration snapshot_every{300'000};
   Duration startup_timeout{20'000};  ///< how long a new controller waits for missing hosts
@@ -267,7 +269,8 @@ struct Settings {
     archive("return_threshold_pct", self.return_threshold_pct)("hold_manual_ms", self.hold_manual);
     archive("tickets", self.tickets)("admission_max_cpu_pct", self.admission_max_cpu_pct);
     archive("memory_reserve_kib", self.memory_reserve)("vm_overhead_kib", self.vm_overhead);
-    archive("reclaim", self.reclaim);
+    archive("reclaim", self.reclaim)("cold_after_ms", self.cold_after);
+    archive("swap_writes_pct", self.swap_writes_pct);
     archive("ticket_timeout_ms", self.ticket_timeout)("startup_timeout_ms", self.startup_timeout);
     archive("libvirt_uri", self.libvirt_uri)("snapshot_every_ms", self.snapshot_every);
     archive("dry_run", self.dry_run)("migration", self.migration)("power", self.power);
@@ -291,6 +294,11 @@ ports::MigrationMode usual_mode(const Settings& settings,
 /// what kind of URI it is; `address` comes from the host's agent.
 std::string libvirt_uri(const Settings& settings, const HostConfig& config,
                         const std::string& address);
+
+/// What a host with this much RAM may write to its swap in a day.
+inline Kib swap_budget(const Settings& settings, Kib ram) {
+  return ram / 100 * settings.swap_writes_pct;
+}
 
 /// Another manager counts the memory of its VMs itself.
 inline bool may_reclaim(const Settings& settings) {

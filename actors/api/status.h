@@ -135,7 +135,7 @@ struct VmStatus : Usage {
   std::optional<std::string> last_error{};  ///< why its last migration failed
   std::int64_t vcpus = 0;
   Kib max_memory{};
-  std::optional<Kib> balloon{};  ///< what nemuri has taken of that
+  std::optional<Kib> swapped{};  ///< the part of that which is in its host's swap
   std::optional<Kib> need{};     ///< what its guest cannot drop
   std::optional<std::string> why_not_reclaimed{};
   std::optional<HostId> target{};  ///< the host that it moves to
@@ -146,7 +146,7 @@ struct VmStatus : Usage {
     archive("id", self.id)("name", self.name)("host", self.host)("also_on", self.also_on);
     archive("state", self.state)("for_ms", self.age)("last_error", self.last_error);
     archive("vcpus", self.vcpus)("max_memory_kib", self.max_memory)("target", self.target);
-    archive("waits", self.waits)("notable", self.notable)("balloon_kib", self.balloon);
+    archive("waits", self.waits)("notable", self.notable)("balloon_kib", self.swapped);
     archive("need_kib", self.need)("why_not_reclaimed", self.why_not_reclaimed);
   }
 };

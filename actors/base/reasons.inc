@@ -199,8 +199,9 @@ ROW(arrived_paused,
     "host can have a copy"),
 ROW(not_unpaused, "nemuri could not resume it, and tries again: {detail}"),
 ROW(runs_after_pause, "runs again after nemuri's pause"),
-ROW(guest_memory, "has {0k} of {1k}, needs {2k}, and keeps at least {3k}"),
+ROW(guest_memory, "has {0k} of {1k} outside of swap, needs {2k}, and keeps at least {3k} in RAM"),
 ROW(memory_spread, "leaves {about}, so that the guests there get all their memory back"),
+// These two occur only in the stored tail and journal of nemuri 1.0.
 ROW(awaits_balloons, "waits until guests have given up enough memory for its move to {about}"),
 ROW(balloons_failed, "stays, because the guests need more memory than {about} has"),
 ROW(host_drained, "leaves {about}, so that the host can sleep"),
@@ -209,6 +210,9 @@ ROW(makes_room_for, "makes room on {about} for {detail}"),
 ROW(drain_planned,
     "is emptied: this saves {0w} and costs {2n migration} ({3j}); the risk of an overload counts "
     "as {1w}"),
+ROW(slow_drain_planned,
+    "is emptied step by step, while other hosts move cold memory to swap: this saves {0w} and costs "
+    "{2n migration} ({3j}); the risk of an overload counts as {1w}"),
 ROW(host_costs, "{0w} of power, and the risk of an overload counts as {1w}"),
 ROW(drain_costs,
     "emptying it would save {0w} and cost {2n migration} ({3j}); the risk of an overload counts "

@@ -58,6 +58,7 @@ ports::Joules EnergyAccounts::HostAccount::sum() const {
   out.metered_ms = metered.count();
   out.busy_ms = busy.count();
   out.waited_ms = waited.count();
+  out.swap_written_kib = swap_written.count;
   return out;
 }
 
@@ -125,6 +126,11 @@ void EnergyAccounts::book_switch(Instant now, const std::string& name) {
 void EnergyAccounts::book(Instant now, const Second& second) {
   const Host& host = second.host;
   HostAccount& account = accounts_[host.name().text];
+  if (const SwapWrites writes = host.actor.record().swap_writes(); writes.counter()) {
+    const Kib total = writes.total();
+    account.swap_written += std::max(total - account.swap_total.value_or(total), Kib{});
+    account.swap_total = total;
+  }
   const auto meter = measured(now, host.name().text, is_awake(host));
   account.is_metered = meter.has_value();
   account.milliwatts = meter ? meter : estimate(account, second);

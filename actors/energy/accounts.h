@@ -64,7 +64,9 @@ class EnergyAccounts final : public ports::MeterListener {
 
     Account used, all_awake, ideal;
     Duration metered{}, busy{}, waited{};
-    ports::Joules told;  ///< the energy that close() has already returned
+    Kib swap_written{};
+    std::optional<Kib> swap_total;  ///< of the host's record, at the last call of book()
+    ports::Joules told;             ///< the energy that close() has already returned
     std::optional<ports::PowerModel> model;
     std::optional<std::int64_t> milliwatts;
     bool is_metered = false;           ///< `milliwatts` is what the meter said

@@ -10,13 +10,13 @@ namespace {
 constexpr char kNoNeed = '#', kWholeSize = '~';
 constexpr std::int64_t kShares = kWholeSize - kNoNeed;
 constexpr std::int64_t kDay = 48, kWeek = 7 * kDay, kKept = kWeek + kDay;  // in half hours
-constexpr std::int64_t kRecent = 12, kAhead = 2;
+constexpr std::int64_t kRecent = 4, kAhead = 2;
 
 }  // namespace
 
 // The clock goes back at the end of summer time. That hour then counts for the last half hour.
 void NeedHistory::add(std::int64_t half_hour, Kib need, Kib size) {
-  if (need <= Kib{} || size <= Kib{}) return;
+  if (size <= Kib{} || (need <= Kib{} && peaks_.empty())) return;
   if (std::exchange(size_, size) != size || half_hour < half_hour_ - kDay) peaks_.clear();
   if (peaks_.empty()) half_hour_ = half_hour - 1;
   peaks_.append(
@@ -35,10 +35,14 @@ Kib NeedHistory::peak(std::int64_t from_ago, std::int64_t to_ago) const {
   return size_ * (highest - kNoNeed) / kShares;
 }
 
-// Unlike a CPU peak, a single day counts, because a guest that lacks memory may kill a program.
+// Unlike a CPU peak, a single day counts, because a guest waits long for memory in swap.
 Kib NeedHistory::expected() const {
   return std::max(
       {peak(kRecent, 0), peak(kDay + kAhead, kDay - kAhead), peak(kWeek + kAhead, kWeek - kAhead)});
+}
+
+bool NeedHistory::is_recent() const {
+  return peak(kRecent, 0) > Kib{};
 }
 
 bool NeedHistory::is_valid() const {

@@ -9,10 +9,13 @@ namespace actors {
 
 class NeedHistory {
  public:
-  /// Half hours are numbered from 1970, in local time. `size`: the VM's maximum.
+  /// Half hours are numbered from 1970, in local time. `size`: the VM's maximum. A `need` of 0
+  /// was not measured.
   void add(std::int64_t half_hour, Kib need, Kib size);
   /// The recent peak, or what the guest needed around the next hour on earlier days.
   Kib expected() const;
+  /// True if a need was measured in the last hours.
+  bool is_recent() const;
   /// False if a history that was read from outside would make the calculations overflow.
   bool is_valid() const;
 

@@ -76,6 +76,18 @@ std::optional<std::string> tls_fault(const ports::HostInfo& info) {
 
 }  // namespace
 
+// Call this before the record learns of a new boot.
+void HostActor::count_swap_writes(const HostContext& context, const ports::HostInfo& info) {
+  if (!info.facts || !info.facts->swap) return;
+  SwapWrites writes = record_.swap_writes();
+  const Kib counter = info.facts->swap->written;
+  const bool is_new_boot = record_.boot() && record_.boot() != info.boot;
+  const bool has_begun = writes.counter() || info.facts->swap->size > Kib{};
+  if (!has_begun || (writes.counter() == counter && !is_new_boot)) return;
+  writes.count(context.now, counter, is_new_boot, swap_budget(context.settings, info.memory));
+  edit_record().set_swap_writes(writes);
+}
+
 // A host that was suspended continues its old boot. A new boot means that it lost its memory. Calls
 // to a sleeping host would only hang.
 void HostActor::take(const HostContext& context, const ports::HostInfo& info) {
@@ -83,6 +95,7 @@ void HostActor::take(const HostContext& context, const ports::HostInfo& info) {
   info_wanted_ = false;
   read_info_at_ = context.now + pause_after(info);
   if (record_.is_dead() && record_.boot() != info.boot) edit_record().set_dead(false);
+  count_swap_writes(context, info);
   if (record_.boot() != info.boot) edit_record().booted(info.boot);
   const bool was_down = state() == HostState::asleep || state() == HostState::waking;
   if (was_down && info_ && info_->boot != info.boot && !profile_.powers_off() && !in_maintenance())

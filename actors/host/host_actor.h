@@ -203,6 +203,7 @@ class HostActor {
   }
 
  private:
+  void count_swap_writes(const HostContext& context, const ports::HostInfo& info);
   void update_profile(const HostContext& context);
   void report_sleep_mode(const HostContext& context) const;
   Duration time_until_ready(reactor::Instant now) const;

@@ -106,7 +106,7 @@ void HostLoad::take_vms(const ports::HostSample& sample) {
   }
   const std::vector<ports::VmSample>& vms = sorted.empty() ? sample.vms : sorted;
   slots_.back().vms.resize(vms.size());
-  balloons_ = {};
+  swapped_ = {};
   latest_wait_ = {};
   for (std::size_t i = 0; i < vms.size(); ++i) {
     VmLoad& load = vms_[i];
@@ -115,7 +115,7 @@ void HostLoad::take_vms(const ports::HostSample& sample) {
     load.guest = vms[i].guest;
     need_rose_ |= load.guest.need > load.peak_need;
     load.peak_need = std::max(load.peak_need, load.guest.need);
-    balloons_ = std::min(balloons_ + load.guest.balloon, {kMaxAmount});
+    swapped_ = std::min(swapped_ + load.guest.swapped, {kMaxAmount});
     load.writes = vms[i].writes;
     load.io = vms[i].use.io;
     latest_wait_ += vms[i].use.cpu_wait;
@@ -205,13 +205,13 @@ Kib HostLoad::memory(const VmId& vm) const {
   return load ? load->memory : Kib{};
 }
 
-Kib HostLoad::memory_and_balloons(const std::vector<VmId>& sorted) const {
+Kib HostLoad::memory_with_swapped(const std::vector<VmId>& sorted) const {
   Kib sum;
   auto load = vms_.begin();
   for (const VmId& vm : sorted) {
     while (load != vms_.end() && load->vm < vm)
       ++load;
-    if (load != vms_.end() && load->vm == vm) sum += load->memory + load->guest.balloon;
+    if (load != vms_.end() && load->vm == vm) sum += load->memory + load->guest.swapped;
   }
   return sum;
 }

@@ -78,15 +78,15 @@ class HostLoad {
   /// Memory in use in the last sample, by the whole host or by some VMs.
   Kib memory() const { return memory_; }
   Kib memory(const VmId& vm) const;
-  Kib memory_and_balloons(const std::vector<VmId>& sorted) const;
+  Kib memory_with_swapped(const std::vector<VmId>& sorted) const;
   /// What everything except the VMs uses. It is the lower value of the last two samples, because
   /// one sample can still count the memory of a VM that has just left.
   Kib memory_of_programs() const { return programs_.value_or(Kib{}); }
   ports::MemoryPressure pressure() const { return pressure_; }
   ports::GuestMemory guest(const VmId& vm) const;
   ports::GuestWrites writes(const VmId& vm) const;
-  /// What nemuri has taken from all guests together.
-  Kib balloons() const { return balloons_; }
+  /// What all guests together have in swap.
+  Kib swapped() const { return swapped_; }
   /// The guest's highest need since the last take_peak_need().
   Kib peak_need(const VmId& vm) const;
   Kib take_peak_need(const VmId& vm);
@@ -114,7 +114,7 @@ class HostLoad {
     archive("slots", self.slots_)("latest", self.latest_)("vms", self.vms_);
     archive("saturated", self.saturated_)("latest_wait", self.latest_wait_);
     archive("memory_kib", self.memory_)("programs_kib", self.programs_)("pressure", self.pressure_);
-    archive("balloons_kib", self.balloons_)("need_rose", self.need_rose_);
+    archive("balloons_kib", self.swapped_)("need_rose", self.need_rose_);
   }
 
  private:
@@ -187,7 +187,7 @@ class HostLoad {
   Mcores latest_, latest_wait_;
   mutable std::optional<CpuDemand> demand_;  ///< derived; after most samples, nobody asks for it
   bool saturated_ = false;  ///< in the last sample, the host used nearly all its CPU
-  Kib memory_, balloons_;
+  Kib memory_, swapped_;
   ports::MemoryPressure pressure_{};
   bool need_rose_ = false;
   ports::Io io_;

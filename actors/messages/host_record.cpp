@@ -123,6 +123,7 @@ bool HostRecord::is_reliable() const {
 void HostRecord::shift(Duration by) {
   for (auto* time : {&woke_at_, &maintenance_until_})
     if (*time) **time += by;
+  if (swap_writes_) swap_writes_->shift(by);
   if (!slept_at_) return;
   for (Instant& time : *slept_at_)
     time += by;

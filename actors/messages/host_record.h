@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "actors/inventory/inventory.h"
+#include "actors/messages/swap_writes.h"
 #include "actors/ports/host_wake.h"
 #include "actors/settings.h"
 
@@ -125,6 +126,9 @@ class HostRecord {
   void booted(BootId boot) { boot_ = std::move(boot); }
   const std::optional<BootId>& boot() const { return boot_; }
 
+  SwapWrites swap_writes() const { return swap_writes_.value_or(SwapWrites{}); }
+  void set_swap_writes(const SwapWrites& writes) { swap_writes_ = writes; }
+
   bool proven(reactor::Instant now, const PowerSettings& settings) const;
   const std::optional<reactor::Instant>& woke_at() const { return woke_at_; }
   std::int64_t tried() const { return tried_; }
@@ -150,6 +154,7 @@ class HostRecord {
     archive("slept_at", self.slept_at_)("alarm_works", self.alarm_works_);
     archive("probe_vms", self.probe_vms_)("dead", self.dead_)("bmc_boot", self.bmc_boot_);
     archive("bmc_is_right", self.bmc_is_right_)("proven_bmc", self.proven_bmc_);
+    archive("swap_writes", self.swap_writes_);
   }
 
  private:
@@ -172,6 +177,7 @@ class HostRecord {
   std::optional<ports::SleepMode> mode_;
   std::optional<RecentTimes> sleep_took_;
   std::optional<std::vector<VmId>> probe_vms_;
+  std::optional<SwapWrites> swap_writes_;
   std::optional<std::vector<reactor::Instant>> slept_at_;  ///< in the last day, newest last
 };
 

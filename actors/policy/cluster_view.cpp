@@ -66,12 +66,14 @@ std::int64_t HostView::fullness(const Load& need) const {
 HostView ClusterView::read(const Host& host) const {
   const HostActor& actor = host.actor;
   const bool awake = actor.state() == HostState::awake;
-  const Kib memory = pool_.memory_of(host);
+  const Kib full = pool_.full_memory_of(host);
+  const Kib cold = counting_ == Counting::present ? host.use.away : host.use.reclaimable;
   return {.host = &host,
           .cpu = awake ? host.load.demand() : CpuDemand{},
-          .memory = memory,
+          .memory = full - gain_by_swap(host, cold),
           .bindings = pool_.bindings_on(host),
-          .unclaimed = memory_for_vms(pool_, host) - memory - host.use.reclaimable,
+          .unclaimed = memory_for_vms(pool_, host) - full,
+          .cold = cold,
           .max = host.terms.admission.max,
           .capacity = pool_.capacity(host),
           .watts = watts_of(host),
@@ -139,7 +141,6 @@ VmView& ClusterView::vm(const VmId& id) {
                           .history = pool_.history.find(id),
                           .cpu = awake ? host->load.demand(id) : CpuDemand{},
                           .memory = pool_.memory_of(id),
-                          .full_memory = known.ordinary_memory() + pool_.settings.vm_overhead,
                           .bindings = bindings_of(known.binding()),
                           .movable = asks || !why_stays({now_, pool_, id, Motive::overload}),
                           .asks = asks,
@@ -199,14 +200,22 @@ std::optional<Reason> ClusterView::why_not(const VmView& vm, const HostView& to,
   return actors::why_not({pool_, *to.host, vm.id, partners, Asker::planner, &planned_});
 }
 
+Kib ClusterView::cold_of(const VmView& vm, const HostView& host) const {
+  if (counting_ == Counting::reservations) return vm.vm->reclaimable;
+  const Kib away = vm.vm->away;
+  return away > Kib{} && vm.vm->actor.host() == host.host->name() ? away : Kib{};
+}
+
 void ClusterView::count(const VmView& vm, HostView& host, std::int64_t times) {
   host.cpu.add(vm.cpu, times);
-  host.memory.count += vm.memory.count * times;
+  const Kib gain_before = gain_by_swap(*host.host, host.cold);
+  host.cold += cold_of(vm, host) * times;
+  host.memory += vm.memory * times + gain_before - gain_by_swap(*host.host, host.cold);
   for (const ports::Binding* binding : vm.bindings) {
     std::erase(host.bindings, binding);
     if (times > 0) host.bindings.push_back(binding);
   }
-  host.unclaimed -= vm.full_memory * times;
+  host.unclaimed -= vm.memory * times;
   host.vms += times;
   if (vm.from && vm.from != &host) host.free_tickets -= times;
   const auto sum = host_series_.find(&host);
@@ -255,8 +264,8 @@ std::vector<Move> ClusterView::moves() const {
 
 // `vm` is null for a VM that does not exist yet. To wait for a ticket is cheaper than a wake. A
 // host that refuses to sleep is always awake, and would collect VMs.
-HostView* ClusterView::best(const CpuDemand& cpu, Kib memory, Kib full_memory,
-                            const Bindings& bindings, const VmActor* vm, const auto& may_go_to) {
+HostView* ClusterView::best(const CpuDemand& cpu, Kib memory, const Bindings& bindings,
+                            const VmActor* vm, const auto& may_go_to) {
   const Load need{cpu.now, memory};
   HostView* best = nullptr;
   std::tuple<bool, bool, bool, bool, bool, ReadyRank, bool, bool, Milliwatts, std::int64_t,
@@ -272,7 +281,7 @@ HostView* ClusterView::best(const CpuDemand& cpu, Kib memory, Kib full_memory,
                                 !used,
                                 host.refused_sleep,
                                 host.rank,
-                                full_memory > host.unclaimed,
+                                memory > host.unclaimed,
                                 !host.has_ticket(),
                                 used ? Milliwatts{} : host.watts.idle,
                                 rotate ? host.host->actor.record().sleeps() : 0,
@@ -287,15 +296,14 @@ HostView* ClusterView::best(const CpuDemand& cpu, Kib memory, Kib full_memory,
 HostView* ClusterView::place(VmView& vm, Partners partners) {
   const VmViews group = group_of(vm);
   CpuDemand cpu;
-  Kib memory, full_memory;
+  Kib memory;
   Bindings bindings;
   for (const VmView* each : group) {
     std::ranges::copy(each->bindings, std::back_inserter(bindings));
     cpu.add(each->cpu);
     memory += each->memory;
-    full_memory += each->full_memory;
   }
-  return best(cpu, memory, full_memory, bindings, &vm.vm->actor, [&](const HostView& host) {
+  return best(cpu, memory, bindings, &vm.vm->actor, [&](const HostView& host) {
     const auto& max = host.host->terms.admission.vms;
     if (group.size() > 1 && cpu.now > host.max.cpu) return false;  // even if the host is empty
     const auto may_go = [&](const VmView* each) { return !why_not(*each, host, partners); };
@@ -316,8 +324,8 @@ HostView* ClusterView::place(const ports::VmRequirements& vm,
   core.now = core.usual = {1'000};
   const Kib memory = ordinary_part(vm.memory, vm.binding);
   const Bindings bindings = bindings_of(vm.binding);
-  HostView* with_core = best(core, memory, memory, bindings, nullptr, may_go_to);
-  return with_core ? with_core : best({}, memory, memory, bindings, nullptr, may_go_to);
+  HostView* with_core = best(core, memory, bindings, nullptr, may_go_to);
+  return with_core ? with_core : best({}, memory, bindings, nullptr, may_go_to);
 }
 
 void ClusterView::reserve(const ports::VmRequirements& vm, HostView& host) {

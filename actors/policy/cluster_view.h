@@ -28,8 +28,9 @@ struct HostView {
   CpuDemand cpu;  ///< of its VMs, and its own use
   Kib memory;     ///< ordinary memory; see ledger()
   Bindings bindings{};
-  /// What is left if each guest has all its memory. Below 0, the host needs balloons.
+  /// What is left if each guest has all its memory in RAM. Below 0, the host needs its swap.
   Kib unclaimed;
+  Kib cold;  ///< the memory of its guests that counts as outside its RAM; see Counting
   Load max;  ///< what it admits
   Mcores capacity;
   HostWatts watts;
@@ -54,10 +55,10 @@ struct VmView {
   const Vm* vm = nullptr;
   const LoadHistory* history = nullptr;  ///< null: it has none yet
   CpuDemand cpu;
-  Kib memory, full_memory;  ///< ordinary memory with its reservation, and with its maximum
-  Bindings bindings{};      ///< at most one
-  bool movable = false;     ///< a policy may move it now
-  bool asks = false;        ///< also to save power, because it asks to be consolidated
+  Kib memory;            ///< the ordinary memory that it needs to arrive
+  Bindings bindings{};   ///< at most one
+  bool movable = false;  ///< a policy may move it now
+  bool asks = false;     ///< also to save power, because it asks to be consolidated
   /// Its host before this plan, and after the moves so far. Null: conf.yaml no longer has it.
   HostView *from = nullptr, *host = nullptr;
 
@@ -72,15 +73,23 @@ struct Scope {
   bool room_changed = true;          ///< some host has more or less room for VMs, or another state
 };
 
+/// How a view counts the memory of guests on hosts with swap.
+enum class Counting {
+  present,      ///< with what is in RAM now. A VM that moves keeps all its memory in RAM
+  reservations  ///< as if each guest had only its reservation in RAM, also after a move
+};
+
 class ClusterView {
  public:
-  ClusterView(reactor::Instant now, const Pool& pool, Scope scope = {})
-      : now_(now), pool_(pool), scope_(std::move(scope)) {}
+  ClusterView(reactor::Instant now, const Pool& pool, Scope scope = {},
+              Counting counting = Counting::present)
+      : now_(now), pool_(pool), scope_(std::move(scope)), counting_(counting) {}
   ClusterView(ClusterView&&) = delete;  // its views point to each other
 
   reactor::Instant now() const { return now_; }
   const Settings& settings() const { return pool_.settings; }
   const Scope& scope() const { return scope_; }
+  Counting counting() const { return counting_; }
   /// The state before this plan. Unlike hosts(), it costs nothing, so a policy uses it to find out
   /// whether there is anything to do.
   const Pool& pool() const { return pool_; }
@@ -133,14 +142,16 @@ class ClusterView {
 
   HostView read(const Host& host) const;
   void send_ahead(const VmId& id, const HostId& target);
+  Kib cold_of(const VmView& vm, const HostView& host) const;
   void put(VmView& vm, HostView* to);
   void count(const VmView& vm, HostView& host, std::int64_t times);
-  HostView* best(const CpuDemand& cpu, Kib memory, Kib full_memory, const Bindings& bindings,
-                 const VmActor* vm, const auto& may_go_to);
+  HostView* best(const CpuDemand& cpu, Kib memory, const Bindings& bindings, const VmActor* vm,
+                 const auto& may_go_to);
 
   reactor::Instant now_;
   const Pool& pool_;
   Scope scope_;
+  Counting counting_;
   std::vector<HostView> hosts_;
   std::map<VmId, VmView> vms_;
   std::map<const VmView*, Transfer> transfers_;

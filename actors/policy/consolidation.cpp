@@ -217,11 +217,21 @@ std::vector<Note> Consolidation::run(std::int64_t& turn) {
   for (std::size_t tries = 0; tries < std::min(rest, tuning::kDrainsTried); ++tries)
     drain(*next[++turn % static_cast<std::int64_t>(rest)]);
   if (drains_.empty() && cluster_.settings().power.failover_hosts > 0) drain_several();
+  // A spare would be on for hours beside the hosts that it replaces slowly.
+  if (cluster_.counting() == Counting::reservations) return std::move(drains_);
   for (HostView* spare : packer_.spare_kinds())
     if (std::ranges::any_of(candidates_,
                             [&](const HostView* host) { return beats(*spare, *host); }) &&
         !spare->refused_sleep && spare->host->actor.record().is_reliable())
       replace_by(*spare);
+  return std::move(drains_);
+}
+
+std::vector<Note> Consolidation::resume(const std::vector<HostView*>& hosts) {
+  for (const HostView* host : hosts)
+    packer_.close(*host);
+  for (HostView* host : hosts)
+    drain(*host);
   return std::move(drains_);
 }
 

@@ -14,6 +14,9 @@ class Consolidation {
   /// Returns the hosts that it has emptied. It tries the most promising hosts, and then a few in
   /// turn. `turn` counts these; keep it for the next call.
   std::vector<Note> run(std::int64_t& turn);
+  /// Empties these hosts, as far as that is possible and pays, although their VMs have begun to
+  /// leave. Returns those that it has emptied.
+  std::vector<Note> resume(const std::vector<HostView*>& hosts);
   /// When the next host that had to wait may be emptied.
   reactor::Instant due() const { return due_; }
 

@@ -44,7 +44,7 @@ class Outage {
       --spares_fail_;
       for (VmView* vm : cluster.vms_on(*host)) {
         if (vm->bindings.empty())
-          homeless_.insert(vm->full_memory);  // a guest boots without its balloon
+          homeless_.insert(vm->memory);
         else
           bound.push_back(vm);
       }
@@ -78,7 +78,7 @@ class Outage {
  private:
   void place_bound(const VmView& vm, std::vector<MemoryLedger>& survivors) {
     const auto has_room = [&](const MemoryLedger& ledger) {
-      return ledger.fits(vm.full_memory, vm.bindings);
+      return ledger.fits(vm.memory, vm.bindings);
     };
     if (std::ranges::none_of(survivors, has_room)) {
       const auto spare = std::ranges::find_if(candidates_, has_room, &HostView::ledger);
@@ -90,7 +90,7 @@ class Outage {
       required_.push_back(*spare);
       candidates_.erase(spare);
     }
-    std::ranges::find_if(survivors, has_room)->book(vm.full_memory, vm.bindings);
+    std::ranges::find_if(survivors, has_room)->book(vm.memory, vm.bindings);
   }
 
   // A VM that is too large for any spare counts as the largest, so that it does not wake all hosts.

@@ -7,17 +7,22 @@ namespace actors {
 
 namespace {
 
+/// What a host gains at least when this VM leaves it.
+Kib reservation_of(const VmView& vm) {
+  return vm.memory - vm.vm->reclaimable;
+}
+
 /// One VM of each group that may move: the smallest that frees `excess`, or else the largest, comes
-/// first. A guest that runs short comes last, because it gets no memory during its move. A
-/// paused VM comes after that, because it can continue as soon as another VM has left.
+/// first. A paused VM comes last, because it can continue as soon as another VM has left.
 VmViews by_fit(ClusterView& cluster, const HostView& host, Kib excess) {
   VmViews out = cluster.vms_on(host);
   std::erase_if(out, [&](VmView* vm) {
     return !std::ranges::all_of(cluster.group_of(*vm), &VmView::movable);
   });
   std::ranges::stable_sort(out, {}, [&](const VmView* vm) {
-    return std::tuple{waits_for_memory(*vm->vm), runs_short(cluster.pool(), vm->id),
-                      vm->memory < excess, std::abs((vm->memory - excess).count), vm->cpu.now};
+    const Kib frees = reservation_of(*vm);
+    return std::tuple{waits_for_memory(*vm->vm), frees < excess, std::abs((frees - excess).count),
+                      vm->cpu.now};
   });
   return out;
 }
@@ -34,21 +39,30 @@ bool move_one(ClusterView& cluster, const HostView& host, Kib excess, Motive mot
   });
 }
 
-// VMs leave until the host is within its admission limit. A host wakes only for those above
-// memory_limit().
+// VMs leave until the host has its whole room for growth again. A host wakes only for those that
+// must leave.
 void relieve_host(ClusterView& cluster, const HostView& host) {
-  const Kib limit = memory_limit(cluster.pool(), *host.host);
-  const Reason why{
-      ReasonCode::memory_short, {host.memory.count, limit.count}, host.host->name().text};
+  const auto cold = [&] {
+    Kib sum;
+    if (host.host->swap.usable > Kib{})
+      for (const VmView* vm : cluster.vms_on(host))
+        sum += vm->vm->reclaimable;
+    return sum;
+  };
+  const auto lack = [&] { return lack_of_memory(*host.host, -host.unclaimed, cold()); };
+  const auto excess = [&] { return -host.unclaimed - gain_by_swap(*host.host, cold()); };
+  if (lack() <= Kib{}) return;
+  const Reason why{ReasonCode::memory_short,
+                   {(host.max.memory + lack()).count, host.max.memory.count},
+                   host.host->name().text};
   const auto moves_to = [&](const auto& suits) {
-    return move_one(cluster, host, host.memory - host.max.memory, Motive::evacuation, why, suits);
+    return move_one(cluster, host, excess(), Motive::evacuation, why, suits);
   };
   const auto awake = [](const VmView&, const HostView& to) { return to.awake; };
   const auto any = [&](const VmView&, const HostView& to) {
-    return to.is_in_use() || host.memory > limit;
+    return to.is_in_use() || lack() > Kib{};
   };
-  if (host.memory <= limit) return;
-  while (host.memory > host.max.memory && (moves_to(awake) || moves_to(any))) {
+  while (excess() > Kib{} && (moves_to(awake) || moves_to(any))) {
   }
 }
 
@@ -70,20 +84,20 @@ Plan relieve_memory(ClusterView& cluster) {
   return plan;
 }
 
-bool could_end_balloons(ClusterView& cluster) {
+bool could_end_swapping(ClusterView& cluster) {
   Kib unclaimed;
   bool any = false;
   for (const HostView& host : cluster.hosts()) {
     if (!host.awake || !host.is_in_use()) continue;
     unclaimed += host.unclaimed;
-    any |= host.host->load.balloons() > Kib{};
+    any |= host.unclaimed < Kib{} && host.cold > Kib{};
   }
   return any && unclaimed >= Kib{};
 }
 
 void spread_memory(ClusterView& cluster) {
   const auto has_room = [&](VmView& vm, const HostView& to) {
-    return to.awake && to.is_in_use() && vm.full_memory <= to.unclaimed &&
+    return to.awake && to.is_in_use() && vm.memory <= to.unclaimed &&
            to.cpu.peak + vm.cpu.peak <= to.max.cpu && cluster.group_of(vm).size() == 1;
   };
   for (const HostView& host : cluster.hosts()) {

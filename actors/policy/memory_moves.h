@@ -8,9 +8,9 @@ namespace actors {
 /// Moves VMs away from the hosts of the scope, which are short of memory. For every policy.
 Plan relieve_memory(ClusterView& cluster);
 
-/// True if a host has balloons, although the hosts in use together have room for all guests.
-bool could_end_balloons(ClusterView& cluster);
-/// Moves VMs from hosts with balloons to hosts in use that need none.
+/// True if a host needs its swap, although the hosts in use together have RAM for all guests.
+bool could_end_swapping(ClusterView& cluster);
+/// Moves VMs from hosts that need their swap to hosts in use that have RAM for them.
 void spread_memory(ClusterView& cluster);
 
 }  // namespace actors

@@ -310,7 +310,9 @@ void Pack::review(ClusterView& cluster, Plan& plan) {
   if (cluster.steps() > 0 || waits_for_history(cluster, *began_)) return;
   Consolidation consolidation{cluster, *began_, headroom_};
   plan.drains = consolidation.run(next_drain_);
-  const bool could_end = cluster.steps() == 0 && could_end_balloons(cluster);
+  if (cluster.steps() == 0) slow_drains_.review(cluster, *began_, headroom_, plan);
+  const bool is_settled = cluster.steps() == 0 && plan.rooms == Rooms{};
+  const bool could_end = is_settled && could_end_swapping(cluster);
   roomy_since_ = could_end ? std::optional{roomy_since_.value_or(now)} : std::nullopt;
   if (could_end && now >= *roomy_since_ + tuning::kSpreadMemoryAfter) spread_memory(cluster);
   const auto moves = static_cast<std::int64_t>(cluster.steps());

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "actors/policy/growth.h"
-#include "actors/policy/policy.h"
+#include "actors/policy/slow_drains.h"
 
 namespace actors {
 
@@ -20,7 +20,7 @@ class Pack final : public Policy {
   static void fields(auto& archive, auto& self) {
     archive("overloads", self.overloads_)("review_at", self.review_at_)("began", self.began_);
     archive("next_drain", self.next_drain_)("growth", self.growth_)("headroom", self.headroom_);
-    archive("roomy_since", self.roomy_since_);
+    archive("roomy_since", self.roomy_since_)("slow_drains", self.slow_drains_);
   }
 
  private:
@@ -39,8 +39,9 @@ class Pack final : public Policy {
   std::map<HostId, Overload> overloads_;
   reactor::Instant review_at_{};  ///< when the whole pool is looked at again
   std::optional<reactor::Instant> began_;
-  std::optional<reactor::Instant> roomy_since_;  ///< see could_end_balloons()
+  std::optional<reactor::Instant> roomy_since_;  ///< see could_end_swapping()
   std::int64_t next_drain_ = 0;  ///< hosts take turns, because a review tries only a few
+  SlowDrains slow_drains_;
   Growth growth_;
   Mcores headroom_;  ///< CPU that stays free on awake hosts, because the others wake slowly
 };

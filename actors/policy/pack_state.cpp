@@ -9,7 +9,8 @@ std::string Pack::state() const {
 }
 
 bool Pack::restore(std::string_view state) {
-  return from_json(ParsedJson{state}.stored_tree(), *this) && next_drain_ >= 0;
+  return from_json(ParsedJson{state}.stored_tree(), *this) && next_drain_ >= 0 &&
+         slow_drains_.is_valid();
 }
 
 }  // namespace actors

@@ -48,7 +48,6 @@ std::vector<Packer::Group> Packer::groups_on(const HostView& host, Motive motive
     for (const VmView* each : group.vms) {
       group.cpu.add(each->cpu);
       group.memory += each->memory;
-      group.full_memory += each->full_memory;
       std::ranges::copy(each->bindings, std::back_inserter(group.bindings));
       if (each->host == each->from) group.migrations += model_.migration(*each);
     }
@@ -93,12 +92,15 @@ std::optional<Packer::Target> Packer::best_of(const std::vector<HostView*>& host
   using Rank = std::tuple<bool, std::int64_t, std::int64_t>;
   const Load need{group.cpu.now, group.memory};
   const bool urgent = group.host().cpu.lack > Mcores{};
+  // All targets of a slow drain should make room at the same time, and keep some for growth.
+  const bool spreads = cluster_.counting() == Counting::reservations;
   const auto rank_of = [&](const HostView& host, Milliwatts cost) {
     const Milliwatts delay =
         urgent && (!host.awake || !host.has_ticket()) ? tuning::kDelayPenalty : Milliwatts{};
-    if (group.full_memory > host.unclaimed) cost += tuning::kBalloonPenalty;
-    return Rank{is_doubtful(group, host), (cost + delay).count / tuning::kCostStep.count,
-                -host.fullness(need)};
+    if (group.memory > host.unclaimed) cost += tuning::kSwapPenalty;
+    const std::int64_t steps = (cost + delay).count / tuning::kCostStep.count;
+    if (spreads) return Rank{is_doubtful(group, host), host.fullness(need), steps};
+    return Rank{is_doubtful(group, host), steps, -host.fullness(need)};
   };
   std::vector<std::pair<Rank, HostView*>> candidates;
   candidates.reserve(hosts.size());

@@ -51,7 +51,7 @@ class Packer {
   struct Group {
     VmViews vms;
     CpuDemand cpu{};
-    Kib memory{}, full_memory{};
+    Kib memory{};
     Bindings bindings{};
     Millijoules migrations{};  ///< 0 for VMs that this plan moves anyway
     bool fits(const HostView& to) const { return to.fits({cpu.now, memory}, bindings); }

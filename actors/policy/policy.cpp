@@ -40,7 +40,7 @@ Terms Policy::terms(const Pool& pool, const Host& host) const {
               .tickets = settings.tickets.value_or(1),
               .queue_limit = 1'000,
               .max = {Mcores{pool.capacity(host).count * settings.admission_max_cpu_pct / 100},
-                      memory_to_admit(pool, host)},
+                      memory_for_vms(pool, host)},
               .ticket_timeout = settings.ticket_timeout,
               .layout = layout_for_ledger(pool, host)}};
 }

@@ -20,12 +20,16 @@ struct Note {
   Reason why;
 };
 
+/// For each host, the memory that its guests should free by swapping.
+using Rooms = std::map<HostId, Kib>;
+
 struct Plan {
   /// The moves to one host begin in this order. A move waits while other VMs leave to make room.
   std::vector<Move> moves{};
   std::vector<Note> drains{};  ///< hosts that the moves empty, and what that saves
   /// Empty hosts that are awake from now on, although no VM needs them. None: the same as before.
   std::optional<std::set<HostId>> wakes{};
+  std::optional<Rooms> rooms{};  ///< none: the same as before
   std::vector<Stay> stays{};
   /// VMs should leave these hosts, but none can. Repeat a note in each plan while it is true; the
   /// tail reports it once.

@@ -56,8 +56,7 @@ std::set<const Host*> for_failover(Instant now, const Pool& pool,
 bool guests_wait_for_memory(const Pool& pool) {
   return pool.settings.reclaim && std::ranges::any_of(pool.in_order(), [&](const Host* host) {
            return host->stuck && host->use.leaving.empty() && is_short_of_memory(pool, *host) &&
-                  std::ranges::any_of(host->use.sorted,
-                                      [&](const VmId& vm) { return runs_short(pool, vm); });
+                  host->load.pressure() != ports::MemoryPressure::none;
          });
 }
 

@@ -102,13 +102,15 @@ inline constexpr std::int64_t kSmallerMemoryPct = 50;  // huge_vm_short_peaks
 /// emptied.
 inline constexpr Milliwatts kCostStep{1'000};  // planetlab_equal
 
-// ---- Balloons.
+// ---- Swap.
 
-/// A VM prefers a host on which all guests keep their memory, unless that costs so much more.
-inline constexpr Milliwatts kBalloonPenalty{5'000};
-/// Hosts that stay on for another reason take VMs from hosts with balloons after this time. A host
-/// that has woken for a peak sleeps again before that.
+/// A VM prefers a host on which all guests fit into RAM, unless that costs so much more.
+inline constexpr Milliwatts kSwapPenalty{5'000};
+/// Hosts that stay on for another reason take VMs from hosts that swap after this time. A host that
+/// has woken for a peak sleeps again before that.
 inline constexpr Duration kSpreadMemoryAfter = 3h;
+/// A slow drain ends if its VMs have had no place for this time.
+inline constexpr Duration kSlowDrainGivesUp = 20min;
 
 // ---- Reviews of the whole pool. After a start, their interval grows with the controller's age.
 

@@ -1,27 +1,26 @@
 // The functions of Pool that add up the memory of VMs, for the ledger of a host.
 #include <algorithm>
 
-#include "actors/pool/pool.h"
+#include "actors/pool/memory.h"
 
 namespace actors {
 
 Kib Pool::memory_of(const VmId& id) const {
-  const Vm& vm = vms.at(id);
-  const Kib ordinary = vm.ordinary_memory();
-  return ordinary - std::min(vm.reclaimable, ordinary) + settings.vm_overhead;
+  return vms.at(id).ordinary_memory() + settings.vm_overhead;
 }
 
 // Linux does not count huge pages as part of a process.
 Kib Pool::memory_to_copy(const VmId& id) const {
   const Vm& vm = vms.at(id);
   const auto host = hosts.find(vm.actor.host());
-  const Kib used = host == hosts.end() ? Kib{} : host->second.load.memory(id);
+  if (host == hosts.end()) return vm.max_memory;
+  const Kib used = host->second.load.memory(id) + host->second.load.guest(id).swapped;
   const Kib huge_pages = vm.max_memory - vm.ordinary_memory();
   return used > Kib{} ? std::min(used + huge_pages, vm.max_memory) : vm.max_memory;
 }
 
 // VMs that start there, or that somebody else migrates, need their memory, too.
-Kib Pool::memory_of(const Host& host) const {
+Kib Pool::full_memory_of(const Host& host) const {
   Kib others;
   for (const auto& [vm, start] : host.starts)
     if (!host.use.residents.contains(vm)) others += start.memory();
@@ -32,6 +31,10 @@ Kib Pool::memory_of(const Host& host) const {
     if (!counted && !is_gone(copy.state)) others += copy.max_memory;
   }
   return others + memory_of_residents(host);
+}
+
+Kib Pool::memory_of(const Host& host) const {
+  return full_memory_of(host) - gain_by_swap(host, host.use.away);
 }
 
 Bindings Pool::bindings_on(const Host& host) const {
@@ -55,17 +58,16 @@ std::optional<Reason> Pool::misfit(const Host& host, const VmId& id, Motive moti
                                bindings_of(vms.at(id).binding()));
 }
 
-// QEMUs may use more than their overhead, or keep pages of their balloons. That counts when half of
-// the reserve is gone.
+// QEMUs may use more than their overhead. That counts when half of the reserve is gone.
 Kib Pool::memory_of_residents(const Host& host) const {
-  const Kib counted = host.use.memory - host.use.huge_pages - host.use.reclaimable +
-                      beyond_reserve(host) + settings.vm_overhead * std::ssize(host.use.residents);
+  const Kib counted = host.use.memory - host.use.huge_pages + beyond_reserve(host) +
+                      settings.vm_overhead * std::ssize(host.use.residents);
   const Kib half = settings.memory_reserve / 2;
   const bool is_full = host.actor.info() && host.load.memory() + half > host.actor.info()->memory;
-  if (!is_full && host.load.balloons() == Kib{}) return counted;
+  if (!is_full) return counted;
   const Kib measured =
-      host.load.memory_of_programs() + host.load.memory_and_balloons(host.use.sorted);
-  return std::max(counted, measured - host.huge_pages() - host.use.reclaimable - half);
+      host.load.memory_of_programs() + host.load.memory_with_swapped(host.use.sorted);
+  return std::max(counted, measured - host.huge_pages() - half);
 }
 
 // Linux counts all huge pages as used, but not as part of a VM. They have their own budgets.

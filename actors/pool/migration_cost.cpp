@@ -16,12 +16,18 @@ constexpr std::int64_t kCopyLossPct = 5;  // QEMU tracks each page that the gues
 constexpr std::int64_t kThrottledPasses = 4;
 constexpr std::int64_t kMinThrottlePct = 20, kMaxFirstThrottlePct = 80;  // the rate may be outdated
 constexpr std::int64_t kMaxStreams = 8;
+constexpr Kib kSwapReadS{200 << 10};  // by QEMU's page faults; swap.md
 constexpr Duration kMaxTime = std::chrono::hours{24};
 constexpr Kib kMaxSize{std::int64_t{1} << 36};  // a host can report any number
 constexpr Mcores kMaxCpu{4'000'000};
 
 Duration time_for(const Transfer& transfer, Kib memory) {
   return std::min(Duration{memory.count * 1'000 / transfer.link_s.count}, kMaxTime);
+}
+
+Duration first_pass(const Transfer& transfer) {
+  const Duration reads{transfer.swapped.count * 1'000 / kSwapReadS.count};
+  return std::min(time_for(transfer, transfer.memory) + reads, kMaxTime);
 }
 
 // After this, the guest changes half of what the link sends.
@@ -31,13 +37,13 @@ std::int64_t throttle_pct(const Transfer& transfer) {
 }
 
 MigrationCost by_postcopy(const Transfer& transfer) {
-  const Duration all = time_for(transfer, transfer.memory);
+  const Duration all = first_pass(transfer);
   const Duration hot = std::min(time_for(transfer, transfer.working_set) * kWorkingSetTakes, all);
   return {all, {}, (hot * kHotLossPct + (all - hot) * kColdLossPct) / 100};
 }
 
 MigrationCost by_copy(const Transfer& transfer, MigrationMode mode) {
-  const Duration first = time_for(transfer, transfer.memory);
+  const Duration first = first_pass(transfer);
   const Duration hot = time_for(transfer, transfer.working_set);
   const Duration tracked = first * kCopyLossPct / 100;
   if (transfer.converges()) {
@@ -80,7 +86,8 @@ Transfer transfer_of(const Pool& pool, const VmId& vm, const Host* target) {
           std::min(std::min(per_core, kMaxSize) * cpu.count / 1'000, memory),
           max_s > Kib{} && mode != MigrationMode::postcopy ? std::min(link_s, max_s) : link_s,
           mode,
-          !pool.settings.manager && !follows_paper(pool.settings)};
+          !pool.settings.manager && !follows_paper(pool.settings),
+          std::min(source.load.guest(vm).swapped, memory)};
 }
 
 std::int64_t MigrationCost::loss(Mcores cpu, Mcores lack) const {
@@ -110,7 +117,7 @@ bool sharing_pays(const Transfer& transfer, Mcores cpu, Mcores lack, std::int64_
 }
 
 // With streams and postcopy together, the target allocates even the pages that the guest does not
-// have. That would fill a balloon.
+// have.
 //
 // Where QEMU may crash at a rekey, a migration that copies first is a precopy with at least two
 // streams. Its memory then avoids the main connection, however many passes it takes.

@@ -18,6 +18,7 @@ struct Transfer {
   /// The methods that it may use.
   ports::MigrationMode mode = ports::MigrationMode::automatic;
   bool is_tuned = true;  ///< nemuri may ask for auto-converge and for several streams
+  Kib swapped{};         ///< the part of `memory` that the source must first read from its swap
 
   /// False: the passes of a precopy shrink too slowly.
   bool converges() const;

@@ -21,6 +21,7 @@ Place place_of(const Vm& known) {
           .name = known.name,
           .memory = known.max_memory,
           .reclaimable = std::min(known.reclaimable, known.ordinary_memory()),
+          .away = std::min(known.away, known.ordinary_memory()),
           .huge_pages = known.max_memory - known.ordinary_memory(),
           .listens = vm.listens(),
           .flaps = vm.ping_pong(),
@@ -292,6 +293,8 @@ std::optional<preflight::Move> Pool::move_to(const Host& target, const VmId& id)
 
 bool Pool::index(const VmId& id) {
   Vm& vm = vms.at(id);
+  const bool has_moved = vm.place.state != VmState::gone && vm.actor.host() != vm.place.host;
+  if (has_moved) vm.away = {};
   Place place = place_of(vm);
   if (place == vm.place) return false;
   if (vm.place.state == VmState::gone || place.name != vm.place.name) regroup(id);
@@ -333,6 +336,7 @@ void Pool::set_indexed(const VmId& id, const Place& place, bool indexed) {
   in(host->use.names, std::pair{place.name, id});
   host->use.memory.count += indexed ? place.memory.count : -place.memory.count;
   host->use.reclaimable += indexed ? place.reclaimable : -place.reclaimable;
+  host->use.away += indexed ? place.away : -place.away;
   if (place.state == VmState::pending || comes(place.state)) in(host->use.leaving, id);
   if (place.listens) in(host->use.listening, id);
   host->use.huge_pages += indexed ? place.huge_pages : -place.huge_pages;

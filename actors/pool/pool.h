@@ -39,7 +39,7 @@ struct Occupancy {
   std::set<VmId> dependents;  ///< see Vm::alternative
   std::int64_t moves = 0;     ///< migrations from or to this host
   Kib memory;                 ///< maximum memory of the residents
-  Kib reclaimable;            ///< the part of it that they can give up
+  Kib reclaimable, away;      ///< parts of it; see Vm
   Kib huge_pages;             ///< the part of it that is in huge pages
   std::set<VmId> bound;       ///< residents that have a binding
   std::set<std::pair<std::string, VmId>> names;  ///< names of the residents
@@ -128,6 +128,17 @@ struct SentMemoryPlan {
   }
 };
 
+/// How a host's swap counts. Reservations keeps it up to date.
+struct SwapUse {
+  Kib usable;                       ///< how much memory of its guests may be outside its RAM
+  Kib wanted_room;                  ///< for the VMs of a slow drain, which have no ticket yet
+  reactor::Instant needed_until{};  ///< from then on, its guests get all their memory back
+  static void fields(auto& archive, auto& self) {
+    archive("usable_kib", self.usable)("wanted_room_kib", self.wanted_room);
+    archive("needed_until", self.needed_until);
+  }
+};
+
 /// How PoolGuard counts a host. `expected`: awake by its last report, but it sent no sample yet.
 enum class Presence { excused, awake, missing, expected };
 
@@ -142,6 +153,7 @@ struct Host {
   Readiness readiness;
   HostMonitor monitor;
   std::optional<SentMemoryPlan> memory_plan;
+  SwapUse swap;
   reactor::Instant reserve_memory_at{}, relieve_memory_at{};
   std::optional<ports::Watts> metered;  ///< its power, as its meter has shown it
   /// When a VM that fills its memory last failed to leave. Older samples miss its growth.
@@ -168,6 +180,14 @@ struct Host {
   const std::optional<ports::MemoryLayout>& memory_layout() const { return layout_of(info()); }
   /// The part of its RAM that Linux has set aside as huge pages.
   Kib huge_pages() const { return memory_layout() ? memory_layout()->huge_pages() : Kib{}; }
+  /// Without its huge pages.
+  Kib ram() const { return info() ? std::max(info()->memory - huge_pages(), Kib{}) : Kib{}; }
+  /// Null: its agent has not reported that.
+  const ports::SwapSpace* swap_space() const {
+    return info() && info()->facts && info()->facts->swap ? &*info()->facts->swap : nullptr;
+  }
+  /// The swap that it has for guests.
+  Kib swap_size() const { return swap_space() ? swap_space()->size : Kib{}; }
   const std::set<VmId>& watched() const { return copies->watched; }
   bool sleeps_if_empty() const { return actor.sleeps_if_empty() && !limits.why_never_sleeps(); }
   /// True if the host will take VMs as soon as its cordon has ended.
@@ -180,7 +200,7 @@ struct Host {
     archive("poll_at", self.poll_at)("searches", self.searches)("new_cpus", self.new_cpus);
     archive("queue", self.queue)("autostart", self.autostart)("readiness", self.readiness);
     archive("metered", self.metered)("in_repair", self.in_repair)("memory_plan", self.memory_plan);
-    archive("reserve_memory_at", self.reserve_memory_at);
+    archive("reserve_memory_at", self.reserve_memory_at)("swap", self.swap);
     archive("relieve_memory_at", self.relieve_memory_at)("monitor", self.monitor);
   }
 };
@@ -193,7 +213,7 @@ struct Place {
   VmState state = VmState::gone;
   HostId host, target, alternative;
   std::string name;
-  Kib memory, reclaimable, huge_pages;
+  Kib memory, reclaimable, away, huge_pages;
   bool listens = false, flaps = false, unread = false, is_bound = false;
   Slot slot = Slot::none;
   reactor::Instant free_at{};
@@ -207,8 +227,7 @@ struct Vm {
   std::int64_t vcpus = 1;
   Kib max_memory;
   Kib reclaimable;  ///< the part of `max_memory` above the guest's reservation
-  /// Since when, and until when, its guest has reported a need without a long gap.
-  std::optional<reactor::Instant> need_since, need_at;
+  Kib away;         ///< the part of `reclaimable` that is not in its host's RAM now
   std::optional<std::string> unmovable;   ///< why it cannot move, as its host's agent reports
   ports::Attachments attachments;         ///< as its host's agent reports
   std::optional<std::string> last_error;  ///< why its last migration failed; none: it did not fail
@@ -225,7 +244,7 @@ struct Vm {
   bool qemu_differs = false;
   // These two are about its last migration slot.
   bool switches_at_once = false;  ///< a postcopy was cheaper than a copy first
-  bool shared_link = false;  ///< its migration was not alone, so it says nothing about the speed
+  bool shared_link = false;  ///< its migration was not alone, so it says nothing about the link
   Place place;               ///< derived
 
   const std::optional<ports::Binding>& binding() const;
@@ -239,8 +258,8 @@ struct Vm {
     archive("unnamed", self.unnamed)("alternative", self.alternative)("io_error",
                                                                       self.has_io_error);
     archive("switches_at_once", self.switches_at_once)("shared_link", self.shared_link);
-    archive("reclaimable_kib", self.reclaimable)("need_since", self.need_since);
-    archive("need_at", self.need_at)("qemu_differs", self.qemu_differs)("lack", self.lack);
+    archive("reclaimable_kib", self.reclaimable)("away_kib", self.away);
+    archive("qemu_differs", self.qemu_differs)("lack", self.lack);
   }
 };
 
@@ -350,12 +369,14 @@ struct Pool {
     return repair && std::ranges::count(repair->vms(), vm, &VmRepair::id) > 0;
   }
 
-  /// The ordinary memory that the VM needs on a host: its reservation or else its maximum, and its
-  /// overhead. Huge pages do not count.
+  /// The ordinary memory that the VM needs to arrive on a host: its maximum and its overhead. Huge
+  /// pages do not count.
   Kib memory_of(const VmId& id) const;
-  /// The memory that the VM uses, or its maximum if that is not known.
+  /// The memory that the VM uses, in RAM and in swap, or its maximum if that is not known.
   Kib memory_to_copy(const VmId& id) const;
   /// The ordinary memory of all VMs that run or start on the host. Includes beyond_reserve().
+  Kib full_memory_of(const Host& host) const;
+  /// The same, without what the host gains because cold memory has left its RAM.
   Kib memory_of(const Host& host) const;
   /// The bindings of those VMs.
   Bindings bindings_on(const Host& host) const;
@@ -366,7 +387,7 @@ struct Pool {
                                const Load& ahead = {}) const;
   /// How much more than `memory_reserve` the host's other programs use.
   Kib beyond_reserve(const Host& host) const;
-  /// The part of memory_of() that is not about VMs that are still to come.
+  /// The part of full_memory_of() that is not about VMs that are still to come.
   Kib memory_of_residents(const Host& host) const;
   /// The CPU and memory that the VM needs on a host.
   Load need_of(const VmId& id) const;

@@ -34,6 +34,7 @@ struct Joules {
   std::int64_t metered_ms = 0;  ///< the part of `covered_ms` that a meter measured
   std::int64_t busy_ms = 0;     ///< CPU use, as time with all cores of the host busy
   std::int64_t waited_ms = 0;   ///< time that VMs waited for CPU, summed over their vCPUs
+  std::int64_t swap_written_kib = 0;  ///< by a host that has swap for guests
 
   std::int64_t total() const {
     std::int64_t sum = 0;
@@ -54,6 +55,7 @@ struct Joules {
     metered_ms += sign * other.metered_ms;
     busy_ms += sign * other.busy_ms;
     waited_ms += sign * other.waited_ms;
+    swap_written_kib += sign * other.swap_written_kib;
     return *this;
   }
 };

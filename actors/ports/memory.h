@@ -1,10 +1,10 @@
 // What the controller and an agent tell each other about the memory of guests.
-// Source: design.md §13.
+// Source: design.md §13; swap.md.
 #pragma once
 
-#include <algorithm>
 #include <array>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -16,102 +16,94 @@ namespace actors::ports {
 
 using namespace std::string_view_literals;
 
+inline constexpr Kib kMib{1'024};
+
+/// What a QEMU may use beside its guest: libvirt.md §7.
+inline constexpr Kib kQemuOverhead{100 << 10};
+
 /// Part of a VM's sample.
 struct GuestMemory {
-  Kib need{};     ///< all that the guest cannot drop; 0: not known
-  Kib balloon{};  ///< what nemuri has taken from it
+  Kib need{};     ///< what the guest has used within `memory.cold_after`; 0: not measured
+  Kib swapped{};  ///< what is in the host's swap, and not in its RAM
   friend bool operator==(const GuestMemory&, const GuestMemory&) = default;
   static void fields(auto& archive, auto& self) {
-    archive("need_kib", self.need)("balloon_kib", self.balloon);
+    archive("need_kib", self.need)("balloon_kib", self.swapped);  // stored keys never change
   }
 };
 
 /// Part of a host's sample.
 enum class MemoryPressure {
   none,
-  stalls,    ///< Linux swaps, or programs wait for memory
+  stalls,    ///< programs or guests wait for memory
   exhausted  ///< the agent has paused a VM, so that Linux kills none
 };
 constexpr auto names(MemoryPressure) {
   return std::array{"none"sv, "stalls"sv, "exhausted"sv};
 }
 
-enum class BalloonKind {
-  none,  ///< the VM has none, or it would free no memory on the host
-  plain,
-  autodeflate  ///< the guest takes memory back before it kills a program
+/// An operator approves a swap area for the memory of guests by giving it this priority. So the
+/// approval stands in /etc/fstab, and ends with the area.
+inline constexpr std::int64_t kSwapPriority = 7'379;
+
+/// The swap that a host has for its guests.
+struct SwapSpace {
+  Kib size{};     ///< without what other programs have there; 0: see `fault`
+  Kib written{};  ///< by Linux to all swap areas, since the host's boot
+  /// Why the host cannot use the swap that was approved. None: it can, or none was approved.
+  std::optional<std::string> fault{};
+  bool is_encrypted = false;
+  friend bool operator==(const SwapSpace&, const SwapSpace&) = default;
+  static void fields(auto& archive, auto& self) {
+    archive("size_kib", self.size)("written_kib", self.written)("fault", self.fault);
+    archive("is_encrypted", self.is_encrypted);
+  }
 };
-constexpr auto names(BalloonKind) {
-  return std::array{"none"sv, "plain"sv, "autodeflate"sv};
+
+/// The swap that lets a host use all of its RAM when each guest has half of its memory there.
+inline Kib advised_swap(Kib ram) {
+  return ram;
 }
 
-/// What a QEMU may use beside its guest: libvirt.md §7.
-inline constexpr Kib kQemuOverhead{100 << 10};
-
-/// What a guest keeps above its need. oVirt also leaves a fifth.
-inline Kib margin_for(Kib size, BalloonKind kind) {
-  return std::max(size / 5, Kib{128 << 10}) / (kind == BalloonKind::autodeflate ? 2 : 1);
-}
-
-/// A host with balloons never gives this part of its RAM out, because a guest can take memory
-/// without asking.
-inline Kib safety_of(Kib ram) {
+/// A host whose guests do not fit its RAM keeps this much of it free for those that grow.
+inline Kib growth_room_of(Kib ram) {
   return ram * 3 / 100;
 }
-/// This part stays free, too, until guests need it. VMs leave when half of it is reserved.
-inline Kib growth_room_of(Kib ram) {
-  return ram * 5 / 100;
-}
 
-/// libvirt does not say who has set a balloon. So each size that nemuri sets ends with this odd
-/// number of pages, and people use whole MiB. The mark survives migrations and restarts of the
-/// agent.
-inline constexpr Kib kMib{1'024}, kOwnSizeMark{692};
-inline bool is_own_size(Kib size) {
-  return size.count % kMib.count == kOwnSizeMark.count;
-}
-/// Rounds up to such a size.
-inline Kib own_size(Kib size) {
-  return size + Kib{(kOwnSizeMark.count + kMib.count - size.count % kMib.count) % kMib.count};
-}
-
-/// Allows the agent to take memory from a guest.
+/// How much of one guest stays in RAM. minimum <= reserved <= goal <= the guest's size.
 struct Reservation {
   VmId vm{};
-  Kib reserved{};  ///< it keeps this, unless another guest has less than its need and its margin
-  Kib minimum{};   ///< it always keeps this
-  BalloonKind balloon = BalloonKind::plain;
-  bool leaves = false;  ///< it is about to migrate, and should have no more than `reserved`
+  /// What the guest needs now, or more by its labels. If the host's RAM runs short, the agent takes
+  /// all above this, and Linux takes from this last.
+  Kib minimum{};
+  Kib reserved{};  ///< the agent reads this much back from swap, if it is not in RAM
+  Kib goal{};      ///< the agent moves what is above this to swap
+  /// A migration reads all pages, so neither its page faults nor the sample say what it needs.
+  bool leaves = false;
   static void fields(auto& archive, auto& self) {
-    archive("vm", self.vm)("reserved_kib", self.reserved)("minimum_kib", self.minimum);
-    archive("balloon", self.balloon)("leaves", self.leaves);
+    archive("vm", self.vm)("minimum_kib", self.minimum)("reserved_kib", self.reserved);
+    archive("goal_kib", self.goal)("leaves", self.leaves);
   }
   friend bool operator==(const Reservation&, const Reservation&) = default;
 };
 
-/// A VM that will start on the host, or migrate to it.
-struct Arrival {
-  VmId vm{};
-  Kib memory{};
-  static void fields(auto& archive, auto& self) {
-    archive("vm", self.vm)("memory_kib", self.memory);
-  }
-  friend bool operator==(const Arrival&, const Arrival&) = default;
-};
-
+/// The fields are optional, because a controller of another version sends other ones.
 struct MemoryPlan {
-  static constexpr reactor::Duration kRepeat{60'000}, kLasts = 3 * kRepeat;
-  Kib limit{};                        ///< for all VMs together, with their overhead
-  Kib overhead{};                     ///< of each VM
-  std::vector<Reservation> guests{};  ///< sorted by UUID
-  std::vector<Arrival> arrivals{};
-  std::vector<VmId> excluded{};  ///< the agent never pauses these VMs
-  /// Of the VMs on the host. Linux does not count them as part of their processes.
-  std::optional<Kib> huge_pages{};
+  static constexpr reactor::Duration kRepeat{60'000}, kLasts = 10 * kRepeat;
+
+  struct Reclaim {
+    reactor::Duration cold_after{};
+    std::vector<Reservation> guests{};  ///< sorted by UUID
+    static void fields(auto& archive, auto& self) {
+      archive("cold_after_ms", self.cold_after)("guests", self.guests);
+    }
+    friend bool operator==(const Reclaim&, const Reclaim&) = default;
+  };
+
+  std::optional<Reclaim> reclaim{};  ///< none: the agent measures no guest, and takes nothing
+  /// If the host runs out of memory, the agent may pause all VMs but these. None: no VM.
+  std::optional<std::vector<VmId>> excluded{};
   static void fields(auto& archive, auto& self) {
-    archive("limit_kib", self.limit)("overhead_kib", self.overhead)("guests", self.guests);
-    archive("arrivals", self.arrivals)("excluded", self.excluded)("huge_pages_kib",
-                                                                  self.huge_pages);
+    archive("reclaim", self.reclaim)("excluded", self.excluded);
   }
   friend bool operator==(const MemoryPlan&, const MemoryPlan&) = default;
 };

@@ -76,12 +76,14 @@ struct VmRequirements {
   std::vector<std::string> labels{};  ///< <nemuri:labels> of its metadata, for the operator's rules
   /// True: the VM's start or migration allocates all its memory, even if the guest uses little.
   std::optional<bool> fills_memory{};
-  BalloonKind balloon = BalloonKind::none;
+  /// True: its memory cannot go to swap, or nemuri could not measure it there.
+  std::optional<bool> pins_memory{};
   static void fields(auto& archive, auto& self) {
     archive("vm", self.vm)("name", self.name)("memory_kib", self.memory)("virt", self.virt);
     archive("arch", self.arch)("machine", self.machine)("cpu", self.cpu);
     archive("binding", self.binding)("blockers", self.blockers);
-    archive("labels", self.labels)("fills_memory", self.fills_memory)("balloon", self.balloon);
+    archive("labels", self.labels)("fills_memory", self.fills_memory);
+    archive("pins_memory", self.pins_memory);
   }
 };
 
@@ -307,6 +309,8 @@ struct HostFacts {
   static constexpr std::size_t kMaxLostMounts = 16;
   /// More about `migration_tls`. None: the agent is older, and its certificate is for `rsa`.
   std::optional<MigrationTls> tls{};
+  /// None: the agent is older, and takes no MemoryPlan.
+  std::optional<SwapSpace> swap{};
   static void fields(auto& archive, auto& self) {
     archive("v", self.version)("userfaultfd", self.userfaultfd)("qemu_user", self.qemu_user);
     archive("first_port", self.first_port)("last_port", self.last_port);
@@ -319,7 +323,7 @@ struct HostFacts {
     archive("access_list", self.access_list)("lock_manager", self.lock_manager);
     archive("lockless_mounts", self.lockless_mounts)("cpu_power", self.cpu_power);
     archive("witnesses", self.witnesses)("lost_mounts", self.lost_mounts);
-    archive("tls", self.tls);
+    archive("tls", self.tls)("swap", self.swap);
   }
   friend bool operator==(const HostFacts&, const HostFacts&) = default;
 };

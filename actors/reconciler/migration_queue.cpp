@@ -8,7 +8,6 @@
 #include "actors/policy/tuning.h"
 #include "actors/pool/blockers.h"
 #include "actors/pool/departure.h"
-#include "actors/pool/memory.h"
 #include "actors/pool/migration_cost.h"
 
 namespace actors {
@@ -79,8 +78,6 @@ void MigrationQueue::start_ready(bool tick) {
     const Host& target = pool_.hosts.at(vm.target());
     if (auto why = why_none_leaves(pool_, vm.host()))
       vms_.tell(id, Refused{*std::move(why)});
-    else if (!can_make_room(pool_, target))
-      vms_.tell(id, Refused{{.code = balloons_failed, .about = vm.target().text}});
     else if (target.actor.answers() && !target.waits_for_uncordon() &&
              target.capabilities.answered(context_.now) && pool_.connected(vm.host()) &&
              take_slot(id, vm, tick || pool_.slots(Slot::awaited) == 0))
@@ -91,32 +88,16 @@ void MigrationQueue::start_ready(bool tick) {
   look_at_line_at_ = context_.now + kLineEvery;
 }
 
-// No balloon changes during a migration. So a guest first gives up what it would lose on its target
-// anyway, and gets its margin if its host has that.
-bool MigrationQueue::waits_for_balloons(const VmId& id) const {
-  if (!pool_.settings.reclaim) return false;
-  const Vm& vm = pool_.vms.at(id);
-  const Host& target = pool_.hosts.at(vm.actor.target());
-  if (!has_made_room(pool_, target)) return true;
-  const Kib surplus = given_to(pool_, id) - (vm.max_memory - vm.reclaimable);
-  const Kib tolerance = vm.max_memory / 16;
-  if (surplus < -tolerance) return saves_power(vm.actor.motive());
-  return surplus > tolerance && saves_power(vm.actor.motive()) && needs_balloons(pool_, target);
-}
-
 bool MigrationQueue::take_slot(const VmId& id, const VmActor& vm, bool first_in_line) {
+  if (vm.slot() == Slot::held || !first_in_line) return vm.slot() == Slot::held;
+  const LinkTurn turn = link_turn(context_.now, pool_, id);
+  pool_.vms.at(id).switches_at_once = turn == LinkTurn::switches;
   std::optional<Reason> why_not;
-  if (waits_for_balloons(id)) why_not = Reason{.code = awaits_balloons, .about = vm.target().text};
-  if (!why_not && (vm.slot() == Slot::held || !first_in_line)) return vm.slot() == Slot::held;
-  if (!why_not) {
-    const LinkTurn turn = link_turn(context_.now, pool_, id);
-    pool_.vms.at(id).switches_at_once = turn == LinkTurn::switches;
-    if (turn == LinkTurn::waits) {
-      why_not = Reason{awaits_link};
-      if (vm.motive() == Motive::overload) free_link_for(id);
-    } else if (!has_free_slot(pool_, vm)) {
-      why_not = Reason{no_slot};
-    }
+  if (turn == LinkTurn::waits) {
+    why_not = Reason{awaits_link};
+    if (vm.motive() == Motive::overload) free_link_for(id);
+  } else if (!has_free_slot(pool_, vm)) {
+    why_not = Reason{no_slot};
   }
   schedule(id, std::move(why_not));
   return vm.slot() == Slot::held;
@@ -185,7 +166,8 @@ void MigrationQueue::start(const VmId& id, const TargetChecks::Passed& check) {
   if (vm.state() != VmState::waiting) return;  // the ticket is gone
   budget_.begun(context_.now, pool_.settings.flapping);
   Vm& known = pool_.vms.at(id);
-  known.shared_link = false;
+  const Kib swapped = pool_.hosts.at(vm.host()).load.guest(id).swapped;
+  known.shared_link = swapped > known.max_memory / 64;  // it then waits for a disk, too
   for (const VmId& other : link_users(pool_, id))
     known.shared_link = pool_.vms.at(other).shared_link = true;
   report_overtaking(id);

@@ -30,7 +30,6 @@ class MigrationQueue {
   }
 
  private:
-  bool waits_for_balloons(const VmId& id) const;
   void schedule(const VmId& id, std::optional<Reason> why_not);
   void free_link_for(const VmId& id);
   bool take_slot(const VmId& id, const VmActor& vm, bool first_in_line);

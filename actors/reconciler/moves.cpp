@@ -137,6 +137,14 @@ void Moves::follow(const Plan& plan) {
   for (const Note& note : plan.notes)
     follow(note);
   if (plan.wakes) spares_.plan(*plan.wakes);
+  if (plan.rooms) follow(*plan.rooms);
+}
+
+void Moves::follow(const Rooms& rooms) {
+  for (auto& [id, host] : pool_.hosts) {
+    const auto wanted = rooms.find(id);
+    host.swap.wanted_room = wanted == rooms.end() ? Kib{} : wanted->second;
+  }
 }
 
 // True if the target has no room for the VM yet, or an earlier move to it still waits. The relief

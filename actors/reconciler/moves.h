@@ -48,6 +48,7 @@ class Moves {
   void follow(const Plan& plan);
   void follow(const Move& move);
   void follow(const Note& note);
+  void follow(const Rooms& rooms);
   bool is_blocked(const Move& move) const;
   void follow_deferred();
 

@@ -84,7 +84,7 @@ class Reconciler {
   Reboots reboots_{context_, guard_, inhibitions_, hosts_};
   TargetChecks checks_{context_, vms_};
   Recorder recorder_{context_};
-  Reservations reservations_{context_, migrations_};
+  Reservations reservations_{context_};
   MigrationQueue queue_{context_, vms_, checks_, migrations_};
   Spares spares_{context_};
   Moves moves_{context_, {vms_, migrations_, queue_, spares_}, make_policy};

@@ -7,124 +7,159 @@ namespace actors {
 namespace {
 
 constexpr Duration kReserveEvery{10'000};
-constexpr Duration kNeedExpires{60'000};        // longer than a guest's reboot
-constexpr std::int64_t kWindowsToLearn = 30;    // a guest that has just booted needs too little
-constexpr std::int64_t kReservationSteps = 64;  // of a VM's size, so that plans seldom change
+constexpr std::int64_t kSteps = 128;  // of a VM's or a host's size, so that plans seldom change
 
-// The memory of a host's other programs always changes a little.
-bool is_about_the_same(ports::MemoryPlan plan, const ports::MemoryPlan& sent) {
-  if (std::abs((plan.limit - sent.limit).count) < sent.limit.count / 200) plan.limit = sent.limit;
-  return plan == sent;
+// A host that swaps anyway keeps this much more of its RAM free. A VM that must leave another host
+// then finds room, and no host has to wake.
+constexpr std::int64_t kSpareRamPct = 10;
+
+Kib rounded_down(Kib amount, Kib whole) {
+  const Kib step = std::max(whole / kSteps, Kib{1});
+  return step * (std::max(amount, Kib{}).count / step.count);
 }
 
 }  // namespace
 
+bool Reservations::reclaims() const {
+  return pool_.settings.reclaim && may_reclaim(pool_.settings) && !pool_.settings.dry_run;
+}
+
 void Reservations::update() {
   for (Host* host : context_.queue.hosts()) {
-    if (!pool_.settings.reclaim && host->use.reclaimable == Kib{} && host->load.balloons() == Kib{})
-      continue;
-    cancel_precopies(*host);
-    const bool is_behind = host->load.balloons() > host->use.reclaimable;  // after a restart
-    if (!host->load.take_need_rose() && !is_behind && context_.now < host->reserve_memory_at)
-      continue;
-    host->reserve_memory_at = context_.now + kReserveEvery;
-    for (const VmId& id : std::vector{host->use.sorted}) {
-      Vm& vm = pool_.vms.at(id);
-      const Kib next = reclaimable(*host, id, vm);
-      if (std::exchange(vm.reclaimable, next) != next && pool_.index(id)) context_.touch_use(*host);
-    }
+    if (!reclaims() && host->use.reclaimable == Kib{} && host->swap.usable == Kib{}) continue;
+    const bool is_behind = host->load.swapped() > host->use.memory / kSteps &&
+                           host->use.reclaimable == Kib{};  // after a restart
+    if (host->load.take_need_rose() || is_behind || context_.now >= host->reserve_memory_at)
+      update(*host);
   }
 }
 
-// A new controller trusts the balloons that it finds, until it knows better.
-Kib Reservations::reclaimable(const Host& host, const VmId& id, Vm& vm) const {
-  if (!pool_.settings.reclaim || pool_.settings.dry_run) return {};
-  const ports::GuestMemory guest = host.load.guest(id);
-  const bool may_be_silent = pool_.is_migrating(id) ||
-                             vm.manual_action == ReasonCode::paused_by_owner ||
-                             waits_for_memory(vm) || vm.manual_action == ReasonCode::arrived_paused;
-  if (guest.need > Kib{} || !vm.need_at || may_be_silent) vm.need_at = context_.now;
-  if (context_.now >= *vm.need_at + kNeedExpires) {
-    vm.need_since.reset();
-    return {};
+// Memory that came back from swap would have to be written again. So a host keeps its guests there
+// for a while after they would fit.
+void Reservations::update(Host& host) {
+  host.reserve_memory_at = context_.now + kReserveEvery;
+  bool has_changed = false;
+  for (const VmId& id : std::vector{host.use.sorted}) {
+    Vm& vm = pool_.vms.at(id);
+    const std::pair before{vm.reclaimable, vm.away};
+    vm.reclaimable = reclaimable(host, id);
+    vm.away = std::min(vm.reclaimable, away(host, id));
+    if (before != std::pair{vm.reclaimable, vm.away}) has_changed |= pool_.index(id);
   }
-  if (guest.need == Kib{} || !vm.requirements)
-    return vm.need_since ? vm.reclaimable : std::min(guest.balloon, vm.max_memory);
-  const reactor::Instant learned = context_.now - pool_.settings.window * kWindowsToLearn;
-  if (!vm.need_since) vm.need_since = guest.balloon > Kib{} ? learned : context_.now;
-  if (vm.need_since > learned || !why_not_reclaimed(pool_, id).empty()) return {};
+  const Kib usable = usable_swap(host);
+  has_changed |= std::exchange(host.swap.usable, usable) != usable;
+  if (excess_of(host) > Kib{}) host.swap.needed_until = context_.now + pool_.settings.cold_after;
+  if (has_changed) context_.touch_use(host);
+}
+
+// Where nothing was measured lately, as after a long outage, only the memory in swap counts.
+Kib Reservations::reclaimable(const Host& host, const VmId& id) const {
+  if (!reclaims()) return {};
+  const Vm& vm = pool_.vms.at(id);
+  const Kib minimum = vm.requirements ? minimum_of(pool_, id) : vm.max_memory / 2;
   const LoadHistory* history = pool_.history.find(id);
-  const Kib peak = std::max(host.load.peak_need(id), history ? history->needs().expected() : Kib{});
-  const Kib reserved = std::max(peak + margin_of(vm), minimum_of(pool_, id));
-  const Kib step = std::max(vm.max_memory / kReservationSteps, Kib{1});
-  return step * (std::max(vm.max_memory - reserved, Kib{}).count / step.count);
+  const Kib need = host.load.peak_need(id);
+  const bool is_measured = need > Kib{} || (history && history->needs().is_recent());
+  const Kib expected = std::max(need, history ? history->needs().expected() : Kib{});
+  const Kib reserved = is_measured ? expected + margin_of(vm) : given_to(pool_, id);
+  return rounded_down(vm.max_memory - std::max(reserved, minimum), vm.max_memory);
 }
 
-// A guest gets no memory during its migration. But on a host that is short, a cancel would not
-// help.
-void Reservations::cancel_precopies(const Host& host) {
-  for (const VmId& id : std::set{host.use.leaving}) {
-    const Vm& vm = pool_.vms.at(id);
-    const bool must_leave = vm.last_error && !saves_power(vm.actor.motive());  // its guest may lie
-    if (runs_short(pool_, id) && !must_leave && !is_short_of_memory(pool_, host))
-      migrations_.cancel(id, "its guest needs more memory at once");
-  }
+// Memory that the guest has never used counts, too. A migration reads all pages back into RAM.
+Kib Reservations::away(const Host& host, const VmId& id) const {
+  if (!host.load.names(id) || pool_.is_migrating(id)) return {};
+  const Vm& vm = pool_.vms.at(id);
+  const Kib half_step = vm.max_memory / kSteps / 2;
+  return rounded_down(
+      vm.ordinary_memory() + ports::kQemuOverhead - host.load.memory(id) + half_step,
+      vm.max_memory);
 }
 
-bool Reservations::leaves_squeezed(const VmId& vm) const {
-  const Host* target = pool_.find(pool_.vms.at(vm).place.target);
-  return target && needs_balloons(pool_, *target);
+// More memory can go to swap only as far as the budget for writes allows.
+Kib Reservations::usable_swap(const Host& host) const {
+  if (!reclaims() || host.swap_size() == Kib{}) return {};
+  const Kib ram = host.info()->memory;
+  const Kib budget =
+      host.actor.record().swap_writes().left(context_.now, swap_budget(pool_.settings, ram));
+  return std::min(host.swap_size(), host.use.away + rounded_down(budget, ram));
 }
 
-// A plan also lets the agent of a host that runs out of memory pause a VM.
-bool Reservations::needs_plan(const Host& host) const {
-  if (pool_.settings.dry_run) return false;
-  if (host.load.balloons() > Kib{} || is_short_of_memory(pool_, host)) return true;
-  return host.use.reclaimable > Kib{} &&
-         (needs_balloons(pool_, host) ||
-          std::ranges::any_of(host.use.leaving,
-                              [this](const VmId& vm) { return leaves_squeezed(vm); }));
+// By how much the VMs at their full size exceed the host's RAM, with those that come or should.
+Kib Reservations::excess_of(const Host& host) const {
+  Kib all = pool_.full_memory_of(host) + host.swap.wanted_room;
+  for (const VmId& vm : host.use.coming)
+    all += pool_.memory_of(vm);
+  return all - memory_for_vms(pool_, host);
 }
 
-// The agent counts each guest with its whole size. So the limit includes the huge pages of these
-// VMs.
-ports::MemoryPlan Reservations::plan_for(const Host& host) const {
-  ports::MemoryPlan out{std::max(memory_for_vms(pool_, host) - pool_.beyond_reserve(host), Kib{}),
-                        pool_.settings.vm_overhead};
-  out.limit += host.use.huge_pages;
-  if (host.use.huge_pages > Kib{}) out.huge_pages = host.use.huge_pages;
-  const auto add_arrival = [&](const VmId& id, Kib ordinary,
-                               const std::optional<ports::Binding>& binding) {
-    const Kib huge_pages = binding ? binding->huge_pages() : Kib{};
-    out.arrivals.push_back({id, ordinary + huge_pages});
-    out.limit += huge_pages;
-  };
+Kib Reservations::wanted_in_swap(const Host& host) const {
+  const Kib excess = excess_of(host);
+  if (excess <= Kib{}) return {};
+  const Kib spare = host.ram() * kSpareRamPct / 100;
+  return std::min(excess + ports::growth_room_of(host.ram()) + spare, host.swap.usable);
+}
+
+// What the guest needs now, with its margin. It stays below the size, which would mean that the
+// guest is exempt.
+Kib Reservations::present_need(const Host& host, const VmId& id) const {
+  const Vm& vm = pool_.vms.at(id);
+  const Kib need = host.load.guest(id).need;
+  const Kib spare = need > Kib{} ? vm.max_memory - need - margin_of(vm) : vm.reclaimable;
+  return vm.max_memory - std::max(rounded_down(spare, vm.max_memory), ports::kMib);
+}
+
+// Each guest gives the same share of what it does not need. If RAM runs short, it also gives what
+// is only reserved for its peaks. If even the present needs do not fit, Linux would ignore all
+// protections. Then only those of the labels are set.
+ports::MemoryPlan::Reclaim Reservations::reservations_on(const Host& host) const {
+  constexpr std::int64_t kShares = 32;
+  const Kib wanted = wanted_in_swap(host), cold = std::max(host.use.reclaimable, Kib{1});
+  const std::int64_t share = std::min(wanted.count * kShares / cold.count, kShares);
+  const bool gives_all_back = !reclaims() || context_.now >= host.swap.needed_until;
+  const bool protects_needs = needed_on(pool_, host) <= memory_for_vms(pool_, host);
+  ports::MemoryPlan::Reclaim out{pool_.settings.cold_after};
   for (const VmId& id : host.use.sorted) {
     const Vm& vm = pool_.vms.at(id);
-    const Kib reserved = vm.max_memory - std::min(vm.reclaimable, vm.max_memory);
-    if (is_excluded(pool_.settings, id, vm)) out.excluded.push_back(id);
-    if (!vm.requirements || (reserved == vm.max_memory && host.load.guest(id).balloon == Kib{}))
-      continue;
-    const Kib minimum = std::min(minimum_of(pool_, id), reserved);
-    out.guests.push_back({id, reserved, minimum, vm.requirements->balloon, leaves_squeezed(id)});
+    const Kib size = vm.max_memory;
+    const Kib reclaimable = gives_all_back ? Kib{} : std::min(vm.reclaimable, size);
+    Kib minimum = vm.requirements ? minimum_of(pool_, id) : size / 2;
+    if (protects_needs) minimum = std::max(minimum, present_need(host, id));
+    const Kib taken = host.use.leaving.contains(id) ? Kib{} : reclaimable * share / kShares;
+    out.guests.push_back({.vm = id,
+                          .minimum = std::min(minimum, size - reclaimable),
+                          .reserved = size - reclaimable,
+                          .goal = size - taken,
+                          .leaves = pool_.is_migrating(id)});
   }
-  for (const VmId& id : host.use.coming)
-    add_arrival(id, pool_.memory_of(id) - out.overhead, pool_.vms.at(id).binding());
-  for (const auto& [id, start] : host.starts)
-    add_arrival(id, start.memory(), start.binding());
   return out;
 }
 
-// When a host needs no plan any more, it gets a last one. Else its agent would keep room for old
-// arrivals.
+bool Reservations::may_have_changed(const Host& host) const {
+  const bool was_updated = host.reserve_memory_at == context_.now + kReserveEvery;
+  return was_updated || !host.use.leaving.empty() || !host.watched().empty();
+}
+
+// A host that needs no plan any more gets a last one, which ends the reclaim at once. An agent that
+// does not report its swap is older, and could not read the plan.
 void Reservations::send(Host& host) {
-  const bool needed = needs_plan(host);
-  if ((!needed && !host.memory_plan) || !host.actor.answers()) return;
-  SentMemoryPlan next{plan_for(host), context_.now, host.actor.info()->up_since};
-  if (const auto& sent = host.memory_plan; needed && sent && sent->up_since == next.up_since &&
-                                           context_.now < sent->at + ports::MemoryPlan::kRepeat &&
-                                           is_about_the_same(next.plan, sent->plan))
-    return;
+  if (!host.actor.answers() || !host.swap_space()) return;
+  const bool measures =
+      pool_.settings.reclaim && host.swap_size() > Kib{} && !host.use.residents.empty();
+  const bool is_needed = measures || (!pool_.settings.dry_run && is_short_of_memory(pool_, host));
+  if (!is_needed && !host.memory_plan) return;
+  const auto& sent = host.memory_plan;
+  const bool is_fresh = sent && sent->up_since == host.info()->up_since &&
+                        context_.now < sent->at + ports::MemoryPlan::kRepeat;
+  if (measures && is_fresh && !may_have_changed(host)) return;  // quicker
+  SentMemoryPlan next{{}, context_.now, host.info()->up_since};
+  if (measures) next.plan.reclaim = reservations_on(host);
+  if (!pool_.settings.dry_run) {
+    std::vector<VmId>& excluded = next.plan.excluded.emplace();
+    std::ranges::copy_if(host.use.sorted, std::back_inserter(excluded), [&](const VmId& id) {
+      return is_excluded(pool_.settings, id, pool_.vms.at(id));
+    });
+  }
+  if (is_needed && is_fresh && sent->plan == next.plan) return;
   ports::AgentCommand command{ports::CommandKind::plan_memory,
                               host.actor.boot(),
                               host.actor.epoch_for(context_.epoch),
@@ -132,7 +167,7 @@ void Reservations::send(Host& host) {
                               {}};
   command.memory = next.plan;
   context_.ask(effect::SendCommand{host.name(), std::move(command)});
-  host.memory_plan = needed ? std::optional{std::move(next)} : std::nullopt;
+  host.memory_plan = is_needed ? std::optional{std::move(next)} : std::nullopt;
 }
 
 }  // namespace actors

@@ -49,7 +49,7 @@ void add_room(const Pool& pool, const Host& host, const Start& start, StartFacts
   const StartRoom room{std::move(ledger), start};
   auto full_budget = room.why_not_bound();
   const bool fits = room.fits() || (!full_budget && may_overbook(pool, host, start));
-  out.has_room = fits && (host.use.reclaimable == Kib{} || has_made_room(pool, host));
+  out.has_room = fits;
   out.room_comes = fits || any_leaves(pool, host);
   MemoryLedger without_vms = host.terms.admission.empty_ledger();
   without_vms.book(pool.beyond_reserve(host));

@@ -170,9 +170,14 @@ class Explainer {
   Why about_memory(const VmId& id, const Vm& vm) const {
     if (const std::string why = why_not_reclaimed(pool_, id); !why.empty())
       return "counts in full: " + why;
+    const Host& host = pool_.hosts.at(vm.actor.host());
+    if (host.swap_size() == Kib{})
+      return "counts in full: " + host.name().text + " has no swap for guests; see nemuri doctor";
+    if (host.load.guest(id).need == Kib{} && vm.reclaimable == Kib{})
+      return "counts in full: its need is measured for " + age_text(pool_.settings.cold_after) +
+             " first (memory.cold_after)";
     return Reason{ReasonCode::guest_memory,
-                  {given_to(pool_, id).count, vm.max_memory.count,
-                   pool_.hosts.at(vm.actor.host()).load.guest(id).need.count,
+                  {given_to(pool_, id).count, vm.max_memory.count, host.load.guest(id).need.count,
                    (vm.max_memory - vm.reclaimable).count}};
   }
 

@@ -292,7 +292,7 @@ api::VmStatus vm_status(Instant now, const Reconciler& reconciler, const VmId& i
   out.vcpus = bounded(vm.vcpus);
   out.max_memory = bounded(vm.max_memory);
   const ports::GuestMemory guest = host.load.guest(id);
-  if (guest.balloon > Kib{}) out.balloon = guest.balloon;
+  if (guest.swapped > Kib{}) out.swapped = guest.swapped;
   if (guest.need > Kib{}) out.need = guest.need;
   if (std::string why = why_not_reclaimed(pool, id); !why.empty())
     out.why_not_reclaimed = std::move(why);

@@ -50,7 +50,7 @@ Numbers numbers_of(const VmSample& it) {
           io.disk_write,
           it.vcpus,
           it.guest.need.count,
-          it.guest.balloon.count,
+          it.guest.swapped.count,
           it.writes.per_core_s.count,
           it.writes.working_set.count};
 }

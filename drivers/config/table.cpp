@@ -95,8 +95,14 @@ Table policies(actors::Settings& s) {
       {"pack.overload_average", share(s.pack_overload_average_pct, 10, 100),
        "See `overload_now`. Lower: shorter peaks cause migrations."},
       {"memory.reclaim", Flag{&s.reclaim},
-       "true: nemuri takes file cache and free memory from guests by their balloons, where that "
-       "lets a host sleep. See memory.md."},
+       "true: hosts move the cold memory of their guests to swap, where that lets a host sleep. "
+       "Only swap that you have approved is used ([memory.md](memory.md))."},
+      {"memory.cold_after", time(s.cold_after, kMinute, 24 * kHour),
+       "Memory that a guest has not used for this time may go to swap. Shorter: more hosts sleep, "
+       "but guests wait more often, and the SSDs get more writes."},
+      {"memory.swap_writes_per_day", share(s.swap_writes_pct, 10, 1'000),
+       "A host writes at most this share of its RAM to swap in a day, on average. Beyond that, "
+       "VMs leave instead. Only a host whose RAM is full writes more."},
       {"paper2011.overload_threshold", share(s.overload_threshold_pct, 10, 100),
        "A warehouse node with this load is overloaded, and its busiest VM leaves. Must not be "
        "below `admission.max_cpu`."},

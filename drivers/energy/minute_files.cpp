@@ -29,6 +29,7 @@ namespace {
 
 constexpr std::int64_t kMsPerSecond = 1'000;
 constexpr std::string_view kEnd = ".csv";
+constexpr std::string_view kNewestColumn = "swap_written_kib";  // the files of 1.0 lack it
 
 // Lists the columns, for both writing and reading. Energy is in joules, times are in milliseconds.
 template <class Out, class Any>
@@ -41,6 +42,7 @@ void columns(Any& joules, Out out) {
   out("metered_ms", joules.metered_ms);
   out("busy_ms", joules.busy_ms);
   out("waited_ms", joules.waited_ms);
+  out(std::string{kNewestColumn}, joules.swap_written_kib);
 }
 
 std::string day_of(reactor::Duration at) {
@@ -83,6 +85,7 @@ class Fields {
     good_ = good_ && value;
     return good_ ? *value : 0;
   }
+  bool is_empty() const { return rest_.empty(); }
   bool good() const { return good_ && rest_.empty(); }
 
  private:
@@ -95,7 +98,9 @@ std::optional<EnergyEntry> minute_of(std::string_view line) {
   EnergyEntry out;
   out.at = reactor::Duration{fields.number() * kMsPerSecond};
   out.name = fields.text();
-  columns(out.joules, [&](const std::string&, std::int64_t& value) { value = fields.number(); });
+  columns(out.joules, [&](const std::string& name, std::int64_t& value) {
+    if (name != kNewestColumn || !fields.is_empty()) value = fields.number();
+  });
   return fields.good() ? std::optional{out} : std::nullopt;
 }
 

@@ -164,7 +164,7 @@ std::string Directory::translate(std::string xml, const VmId& vm) {
   const std::size_t at = xml.substr(0, xml.find('>')).find(kId), first = at + kId.size();
   if (at != std::string::npos)
     xml.replace(first, xml.find('\'', first) - first, std::to_string(id_of(vm)));
-  return xml::without_own_balloon(std::move(xml));
+  return xml;
 }
 
 std::vector<PoolVm> Directory::select(std::uint32_t flags) const {

@@ -240,7 +240,6 @@ Result<Description> describe(const Conn& conn, const VmId& vm) {
   if (text && text->size() > xml::kMaxDefinitionBytes)
     return reactor::Error{Errc::refused,
                           tried + ": it is longer than 256 KiB; shorten its metadata"};
-  if (text) text = xml::without_own_balloon(*std::move(text));
   const bool persistent = text && virDomainIsPersistent(domain.get()) != 0;
   if (text && state && is_part(*state))
     return Description{*text, {}, persistent, xml::summary_of(*text)};

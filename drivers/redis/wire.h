@@ -24,7 +24,7 @@ inline constexpr std::int64_t kMaxDtMs = 3'600'000;
 /// An entry of `stats`, version 1, has these fields in this order: `v 1 host H boot B seq N inv REV
 /// t_ms T wall_ms W dt_ms D cpu_mcores .. mem_kib .. rx .. tx .. rd .. wr ..`. Then it has one
 /// field for each VM: `<uuid>` -> `cpu_mcores vcpus mem_kib rx tx rd wr cpu_wait_mcores`, and
-/// `need_kib balloon_kib` unless both are 0. `mem_pressure` may come before the VMs. Newer agents
+/// `need_kib swapped_kib` unless both are 0. `mem_pressure` may come before the VMs. Newer agents
 /// may add more. `rx tx rd wr` are the rates of ports::Io. VMs are sorted by UUID, so no VM can be
 /// there twice.
 Fields encode_stats(const actors::ports::HostSample& sample);

@@ -44,7 +44,7 @@ struct ReplyFields {
 };
 
 /// The upper limits of the numbers in a VM's field: CPU, vCPUs, memory, four I/O rates, CPU wait,
-/// need, balloon, dirty rate, working set.
+/// need, swapped memory, dirty rate, working set.
 constexpr std::array<std::int64_t, kVmNumbers> kVmLimits{
     kMaxMcores, kMaxVcpus,  kMaxAmount, kMaxAmount, kMaxAmount, kMaxAmount,
     kMaxAmount, kMaxMcores, kMaxAmount, kMaxAmount, kMaxAmount, kMaxAmount};
@@ -201,7 +201,7 @@ std::string vm_text(const VmSample& vm) {
   for (const IoKind& kind : kIoKinds)
     text.append(std::to_string(vm.use.io.*kind.field)).append(" ");
   text.append(std::to_string(vm.use.cpu_wait.count));
-  const std::array more{vm.guest.need, vm.guest.balloon, vm.writes.per_core_s,
+  const std::array more{vm.guest.need, vm.guest.swapped, vm.writes.per_core_s,
                         vm.writes.working_set};
   const std::size_t used = vm.writes != GuestWrites{} ? 4 : vm.guest != GuestMemory{} ? 2 : 0;
   for (std::size_t i = 0; i < used; ++i)

@@ -134,9 +134,17 @@ void Migrator::after(Duration delay, const Move& move, Step step) {
   });
 }
 
-// After the switch, only one connection carries data.
+// After the switch, only one connection carries data. QEMU waits for each page that is in swap.
 void Migrator::send(Move& move, std::int64_t bytes, Step then) {
-  const std::int64_t max_bytes_s = link_.stream_bytes_s * (move.postcopy ? 1 : move.method.streams);
+  std::int64_t max_bytes_s = link_.stream_bytes_s * (move.postcopy ? 1 : move.method.streams);
+  const Kib swapped = std::min(world_.swapped(move.source, move.vm), Kib{bytes / 1'024});
+  if (swapped > Kib{} && (move.passes <= 1 || move.postcopy)) {
+    const std::int64_t link_bytes_s = std::min(max_bytes_s, link_.bytes_s * link_.usable_pct / 100);
+    const std::int64_t ms =
+        bytes * 1'000 / link_bytes_s +
+        swapped.count * 1'000 / world_.hosts()[move.source].disk.migration_s().count;
+    max_bytes_s = std::max<std::int64_t>(bytes * 1'000 / (ms + 1), 1);
+  }
   move.bytes += bytes;
   move.flow = network_.send(
       move.source, move.target, bytes,

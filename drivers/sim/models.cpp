@@ -113,6 +113,8 @@ void Models::hold(std::size_t host) {
   const HostId& name = world_.hosts()[host].model.plan.name;
   migrator_.hold(host, faults_.now(FaultKind::migration_stalled, name),
                  faults_.now(FaultKind::migration_cut, name));
+  world_.spoil_swap(host, faults_.now(FaultKind::swap_slow, name),
+                    faults_.now(FaultKind::swap_full, name));
   migrator_.deafen(host, who_notices(name));
   if (faults_.now(FaultKind::postcopy_broken, name)) migrator_.break_postcopies(host);
 }

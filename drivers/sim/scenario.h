@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "actors/ports/binding.h"
+#include "actors/ports/labels.h"
 #include "actors/settings.h"
 #include "drivers/config/config.h"
 
@@ -68,6 +69,7 @@ struct HostModel {
   /// A later generation has all features of an earlier one. 0: the scenario knows no CPU models.
   std::int64_t cpu_generation = 0;
   std::optional<actors::ports::MemoryLayout> layout{};  ///< none: one node, and no huge pages
+  actors::Kib swap{};                                   ///< approved for guests, on an SSD
 
   actors::Kib huge_pages() const { return layout ? layout->huge_pages() : actors::Kib{}; }
 };
@@ -100,21 +102,9 @@ using LoadModel = std::variant<std::vector<LoadStep>, LoadModes, LoadTrace>;
 
 struct NeedStep {
   Duration at{};
-  actors::Kib need{};  ///< memory that the guest cannot drop, from `at` on
+  actors::Kib need{};  ///< memory that the guest uses, from `at` on
   bool reboots = false;
 };
-
-enum class BalloonModel {
-  plain,
-  autodeflate,
-  none,
-  ignores,  ///< the guest reports, but its balloon does not move
-  lies      ///< the guest goes on to use the pages of its balloon
-};
-constexpr auto names(BalloonModel) {
-  using namespace std::string_view_literals;
-  return std::array{"plain"sv, "autodeflate"sv, "none"sv, "ignores"sv, "lies"sv};
-}
 
 enum class CpuMode {
   host_passthrough,  ///< virt-install's default: it always has the CPU of the host where it runs
@@ -141,11 +131,17 @@ struct VmModel {
   std::optional<actors::VmId> id{};  ///< none: see vm_id()
   std::vector<NeedStep> needs{};     ///< before the first: see GuestMemory
   std::int64_t fill_bytes_s = 0;     ///< how fast its cache grows; 0: at once
-  BalloonModel balloon = BalloonModel::plain;
-  bool had_balloon = false;  ///< an earlier controller has begun to take its memory
+  std::int64_t churn_pct =
+      1;                     ///< each hour, it uses this share of its memory once, from cold pages
+  bool pins_memory = false;  ///< as in actors::ports::VmRequirements
   CpuMode cpu = CpuMode::host_passthrough;
   std::optional<actors::ports::Binding> binding{};
 };
+
+/// What the guest keeps in RAM as long as Linux has a choice.
+inline actors::Kib minimum_of(const VmModel& vm) {
+  return vm.pins_memory ? vm.memory : actors::ports::minimum_by_labels(vm.labels, vm.memory);
+}
 
 enum class FaultKind {
   wake_never,         ///< no wake request wakes the host
@@ -186,7 +182,9 @@ enum class FaultKind {
   bmc_stale,          ///< the host's BMC always says "off"
   bmc_swapped,        ///< the BMC addresses of this host and of the next one are swapped
   bmc_foreign,        ///< the host's BMC address leads to a server outside the pool
-  gateway_silent      ///< the controller does not reach the gateway
+  gateway_silent,     ///< the controller does not reach the gateway
+  swap_slow,          ///< the host's swap is as slow as a rotating disk
+  swap_full           ///< another program takes all free swap of the host
 };
 constexpr auto names(FaultKind) {
   using namespace std::string_view_literals;
@@ -200,7 +198,8 @@ constexpr auto names(FaultKind) {
       "host_crash"sv,        "storage_lost"sv,      "redis_gone"sv,        "redis_emptied"sv,
       "controller_killed"sv, "lease_lost"sv,        "shutdown_hangs"sv,    "switched_off"sv,
       "qemu_upgraded"sv,     "host_dead"sv,         "address_silent"sv,    "bmc_stale"sv,
-      "bmc_swapped"sv,       "bmc_foreign"sv,       "gateway_silent"sv};
+      "bmc_swapped"sv,       "bmc_foreign"sv,       "gateway_silent"sv,    "swap_slow"sv,
+      "swap_full"sv};
 }
 
 struct Fault {
@@ -295,7 +294,7 @@ struct Scenario {
   Duration reboot_until{};          ///< until then, an operator types `nemuri reboot`
   Duration work_until{};            ///< until then, people and tools use the pool: see Workday
   Duration operator_until{};        ///< then the operator switches hosts on, and ends maintenances
-  /// False: hosts have endless swap space, at no cost. Scenario files always have true.
+  /// False: a host whose RAM and swap are full kills no VM. Scenario files always have true.
   bool oom_killer = false;
   Baseline baseline = Baseline::same_hosts;
   std::vector<PaperFigure> paper;

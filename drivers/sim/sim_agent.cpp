@@ -69,12 +69,15 @@ void SimAgent::follow_name() {
 void SimAgent::end() {
   ++samples_;
   suspend_ = actors::agent::SuspendMachine{kAckLimit};
-  memory_ = {};
+  reclaimer_ = {};
+  oom_guard_ = {};
   told_to_sleep_.reset();
 }
 
 // After a boot, the agent remembers only the epoch, which is in the last commands.
 void SimAgent::booted() {
+  swap_written_before_boot_ = shared_.world.hosts()[host_].swap_written;
+  swap_ = swap_space();
   boot_.text = "boot-" + std::to_string(++boots_) + "-of-" + model().plan.name.text;
   up_before_ = kBoots - shared_.loop.now().time_since_epoch();
   const std::int64_t epoch = validator_.epoch();
@@ -141,6 +144,7 @@ void SimAgent::put_info() {
   info.facts->witnesses = {{{.address = "192.0.2.1", .port = 53}}};  // the gateway
   if (meets(FaultKind::storage_lost))
     info.facts->lost_mounts = {{{kShare, "it is no longer mounted"}}};
+  info.facts->swap = swap_;
   info.uses = uses();
   if (shared_.migrator.link().encrypted) info.facts->migration_tls = true;
   info.vms.reserve(shared_.world.hosts()[host_].domains.size());
@@ -201,9 +205,7 @@ void SimAgent::hear(const actors::CommandId& id, const actors::ports::AgentComma
       if (const auto vm = shared_.world.find(*command.vm); vm && autostart_.erase(*vm) > 0)
         domains_changed();
       return;
-    case actors::ports::CommandKind::plan_memory:
-      quiet_s_ = 0;
-      return memory_.follow(shared_.loop.now(), *command.memory);
+    case actors::ports::CommandKind::plan_memory: return follow(*command.memory);
     case actors::ports::CommandKind::judge_start:
     case actors::ports::CommandKind::identify: return;
   }

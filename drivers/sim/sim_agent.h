@@ -8,7 +8,9 @@
 #include <optional>
 
 #include "actors/agent/dirty_meter.h"
-#include "actors/agent/memory_manager.h"
+#include "actors/agent/oom_guard.h"
+#include "actors/agent/page_sample.h"
+#include "actors/agent/reclaimer.h"
 #include "actors/agent/suspend_machine.h"
 #include "drivers/sim/agent_outlet.h"
 #include "drivers/sim/faults.h"
@@ -88,13 +90,20 @@ class SimAgent {
     std::int32_t vcpus = 1;
     std::int64_t cpu_ns = INT64_MAX, wait_ns = 0;  ///< at the last sample; the maximum: none yet
     actors::agent::DirtyMeter meter{};
+    std::optional<actors::agent::PageSample> sample{};
+    std::vector<Kib> sampled_places{};  ///< see sampled_need()
   };
 
   void measure_writes(Counter& counter, const Domain& domain, actors::Mcores cpu);
   void list_domains(const Host& host);
-  void manage_memory(const Host& host);
   void look_at_nodes();
-  void act(const actors::agent::MemoryAction& action);
+  // These are in sim_agent_memory.cpp.
+  void follow(const actors::ports::MemoryPlan& plan);
+  actors::ports::SwapSpace swap_space() const;
+  void manage_memory(const Host& host);
+  Kib sampled_need(Counter& counter, const actors::agent::GuestReading& guest) const;
+  void act(const actors::agent::SwapAction& action);
+  void act(const actors::agent::PauseAction& action);
 
   AgentWorld shared_;
   const std::size_t host_;
@@ -108,11 +117,14 @@ class SimAgent {
   actors::agent::CommandValidator validator_;
   actors::agent::SuspendMachine suspend_;
   std::optional<actors::ports::MemoryLayout> layout_;  ///< as last measured
-  actors::agent::MemoryManager memory_;
-  std::int64_t memory_changes_ = -1;  ///< of the host, when the agent last looked
-  std::int64_t quiet_s_ = 0;          ///< since then, or since the last plan
-  bool manages_memory_ = false;       ///< without a plan or a balloon, it only reads the needs
-  Duration up_since_{};               ///< BOOTTIME of the last start or resume
+  actors::agent::Reclaimer reclaimer_;
+  actors::agent::OomGuard oom_guard_;
+  Kib swap_written_before_boot_{};
+  actors::ports::SwapSpace swap_ = swap_space();  ///< as last measured
+  std::int64_t memory_changes_ = -1;              ///< of the host, when the agent last looked
+  std::int64_t quiet_s_ = 0;                      ///< since then, or since the last plan
+  bool manages_memory_ = false;                   ///< it has a plan, a paused VM, or a VM in swap
+  Duration up_since_{};                           ///< BOOTTIME of the last start or resume
   std::int64_t revision_ = 0, seq_ = 0;
   int samples_ = 0;  ///< increased to cancel the running timer for samples
   std::optional<Instant> counted_;

@@ -74,12 +74,19 @@ void SimAgent::send_sample() {
   if (std::ranges::any_of(host.domains,
                           [this](const Domain& one) { return one.paused_on == host_; }))
     sample.pressure = actors::ports::MemoryPressure::exhausted;
+  else if (reclaimer_.has_pressure())
+    sample.pressure = actors::ports::MemoryPressure::stalls;
   // The real agent notices as often that a VM of its autostart list was undefined.
   const auto is_gone = [this](std::size_t vm) {
     return !shared_.world.hosts()[host_].defined.contains(vm);
   };
-  if (seq_ % actors::ports::kInfoEvery == 0)
-    std::erase_if(autostart_, is_gone) == 0 ? put_info() : send_info(false);
+  if (seq_ % actors::ports::kInfoEvery == 0) {
+    const bool swap_has_changed = std::exchange(swap_, swap_space()) != swap_space();
+    if (std::erase_if(autostart_, is_gone) > 0 || swap_has_changed)
+      send_info(false);
+    else
+      put_info();
+  }
   hand_over(std::move(sample));
   if (model().layout && seq_ % actors::ports::kLayoutEvery == 0) look_at_nodes();
 }
@@ -131,7 +138,8 @@ std::vector<VmSample> SimAgent::vm_samples(const Host& host, std::int64_t dt_ms)
     const std::int64_t waited = domain.wait_ns - std::exchange(counter.wait_ns, domain.wait_ns);
     if (ran < 0) continue;
     const Mcores cpu = mcores(ran, dt_ms);
-    if (!counter.meter.rests(now, cpu)) measure_writes(counter, domain, cpu);
+    if (!counter.meter.rests(now, cpu) && domain.swap.size() == Kib{})
+      measure_writes(counter, domain, cpu);
     out.push_back({counter.id,
                    {.cpu = cpu,
                     .memory = counter.memory,
@@ -157,51 +165,9 @@ void SimAgent::measure_writes(Counter& counter, const Domain& domain, Mcores cpu
   meter.take(now, Kib{kib / kKibOfSample * kKibOfSample});
 }
 
-// While nothing changes, the manager only follows its timers. So it may look less often, or not at
-// all.
-void SimAgent::manage_memory(const Host& host) {
-  constexpr std::int64_t kSeldomS = 5;
-  if (std::exchange(memory_changes_, host.memory_changes) != host.memory_changes) quiet_s_ = 0;
-  if (const std::int64_t quiet = quiet_s_++;
-      quiet > 0 && ((quiet > kSeldomS && quiet % kSeldomS != 0) || !manages_memory_))
-    return;
-  Kib available = model().memory - shared_.world.own_memory(host_);
-  std::vector<actors::agent::GuestReading> guests;
-  guests.reserve(counters_.size());
-  manages_memory_ = memory_.is_active();
-  for (Counter& counter : counters_) {
-    const Vm& vm = shared_.world.vms()[counter.vm];
-    const Domain& domain = host.domains[counter.place];
-    const bool reports = executes(domain.state) && !is_part(domain.state);
-    available -= counter.memory = shared_.world.resident(counter.vm);
-    const auto& guest = guests.emplace_back(actors::agent::GuestReading{
-        counter.id, vm.model.memory, vm.memory.shown(), counter.memory,
-        reports ? vm.memory.usable() : std::nullopt, kInterval, domain.paused_on == host_});
-    manages_memory_ |= guest.actual < guest.size || guest.paused_by_agent;
-    if (!manages_memory_) counter.guest = {guest.size - guest.usable.value_or(guest.size)};
-  }
-  if (!manages_memory_ || meets(FaultKind::libvirtd_killed)) return;
-  for (const auto& action : memory_.step(
-           shared_.loop.now(), {model().memory - model().huge_pages(), available, {}}, guests))
-    act(action);
-  for (Counter& counter : counters_)
-    counter.guest = memory_.report(counter.id);
-}
-
-void SimAgent::act(const actors::agent::MemoryAction& action) {
-  using enum actors::agent::MemoryAction::Kind;
-  const std::size_t vm = shared_.world.find(action.vm).value();
-  const Domain& domain = *shared_.world.domain(host_, vm);
-  const bool may_change = !domain.job && !shared_.migrator.migrating(vm) && runs_here(domain.state);
-  if (action.kind == set_size)
-    may_change ? shared_.world.set_balloon(vm, action.size) : memory_.refused(action.vm);
-  else if (action.kind != set_period && may_change)
-    shared_.world.pause_for_memory(host_, vm, action.kind == pause);
-}
-
 void SimAgent::list_domains(const Host& host) {
   quiet_s_ = 0;
-  const std::vector<Counter> before = std::exchange(counters_, {});
+  std::vector<Counter> before = std::exchange(counters_, {});
   counters_.reserve(host.domains.size());
   for (const Domain& domain : host.domains) {
     const Vm& vm = shared_.world.vms()[domain.vm];
@@ -212,9 +178,11 @@ void SimAgent::list_domains(const Host& host) {
       counter.cpu_ns = known->cpu_ns;
       counter.wait_ns = known->wait_ns;
       counter.meter = known->meter;
+      counter.sample = std::move(known->sample);
+      counter.sampled_places = std::move(known->sampled_places);
     }
     counter.place = counters_.size();
-    counters_.push_back(counter);
+    counters_.push_back(std::move(counter));
   }
   std::ranges::sort(counters_, {}, &Counter::id);
 }

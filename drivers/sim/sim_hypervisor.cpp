@@ -87,7 +87,6 @@ std::string definition_of(const VmId& vm) {
 }
 
 actors::ports::VmRequirements requirements_of(const VmId& vm, const VmModel& model) {
-  using actors::ports::BalloonKind;
   return {.vm = vm,
           .name = model.name,
           .memory = model.memory,
@@ -98,9 +97,7 @@ actors::ports::VmRequirements requirements_of(const VmId& vm, const VmModel& mod
           .binding = model.binding,
           .blockers = {},
           .labels = model.labels,
-          .balloon = model.balloon == BalloonModel::none          ? BalloonKind::none
-                     : model.balloon == BalloonModel::autodeflate ? BalloonKind::autodeflate
-                                                                  : BalloonKind::plain};
+          .pins_memory = model.pins_memory ? std::optional{true} : std::nullopt};
 }
 
 SimHypervisor::SimHypervisor(reactor::Scheduler& loop, World& world, sim::Migrator& migrator,

@@ -1,5 +1,6 @@
 #include "drivers/sim/sla.h"
 
+#include <algorithm>
 #include <cmath>
 
 namespace drivers::sim {
@@ -24,6 +25,8 @@ Sla& Sla::operator+=(const Sla& other) {
   lacked_migrating_ns += other.lacked_migrating_ns;
   guests += other.guests;
   guests_short += other.guests_short;
+  worst_hour = std::max(worst_hour, other.worst_hour);
+  swap_written += other.swap_written;
   shortages += other.shortages;
   killed += other.killed;
   return *this;
@@ -35,6 +38,10 @@ std::optional<double> Sla::slatah_pct() const {
 
 std::optional<double> Sla::memory_short_pct() const {
   return percent(guests_short.count(), guests.count());
+}
+
+std::optional<double> Sla::worst_hour_pct() const {
+  return percent(worst_hour.count(), reactor::Duration{std::chrono::hours{1}}.count());
 }
 
 std::optional<double> Sla::pdm_pct() const {

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <optional>
 
+#include "actors/base/units.h"
 #include "reactor/time.h"
 
 namespace drivers::sim {
@@ -19,9 +20,11 @@ struct Sla {
   std::int64_t lacked_migrating_ns = 0;  ///< part of `asked_ns` that migrating VMs did not get
 
   reactor::Duration guests{};        ///< time in which guests existed
-  reactor::Duration guests_short{};  ///< part of `guests` in which one lacked memory
-  std::int64_t shortages = 0;        ///< how often a guest began to lack memory
-  std::int64_t killed = 0;           ///< VMs that a host without memory has killed
+  reactor::Duration guests_short{};  ///< part of `guests` in which one waited for memory
+  reactor::Duration worst_hour{};    ///< the longest that one guest waited for swap within an hour
+  actors::Kib swap_written{};
+  std::int64_t shortages = 0;  ///< how often a guest began to wait for over a second
+  std::int64_t killed = 0;     ///< VMs that a host without memory has killed
 
   Sla& operator+=(const Sla& other);
 
@@ -31,6 +34,8 @@ struct Sla {
   std::optional<double> pdm_pct() const;
   /// `guests_short` as percent of `guests`.
   std::optional<double> memory_short_pct() const;
+  /// `worst_hour` as percent of an hour.
+  std::optional<double> worst_hour_pct() const;
 };
 
 }  // namespace drivers::sim

@@ -36,7 +36,9 @@ std::int64_t draws(const Host& host) {
 }
 
 Ucores asks(const Domain& domain) {
-  return domain.lacks_memory ? 0 : domain.wants * (kAllPct - domain.slow_pct) / kAllPct;
+  if (domain.paused_on) return 0;
+  const Ucores without_stalls = domain.wants * (kAllPct - domain.slow_pct) / kAllPct;
+  return without_stalls * (kAllPct - domain.stall_pct) / kAllPct;
 }
 
 DomainEvent event_of(ShutoffReason how) {
@@ -58,7 +60,7 @@ VmId vm_id(std::size_t place) {
 }
 
 std::int64_t Vm::bytes_to_copy() const {
-  const Kib full = std::min(model.memory * model.resident_pct / 100, memory.actual());
+  const Kib full = model.memory * model.resident_pct / 100;
   return std::max(full, memory.touched()).count * 1'024;
 }
 
@@ -102,6 +104,8 @@ World::World(reactor::Scheduler& loop, const Scenario& scenario)
     follow_needs(vm, 0);
     if (hosts_[host].domains.size() == 1) stir(vm);  // the host may be too full
   }
+  for (std::size_t host = 0; host < hosts_.size(); ++host)
+    begin_in_swap(host);
 }
 
 std::optional<std::size_t> World::find(const HostId& host) const {
@@ -124,8 +128,12 @@ std::size_t World::add_vm(const VmId& id, const VmModel& model) {
 
 void World::remodel(std::size_t vm, VmModel model) {
   const bool relabeled =
-      vms_[vm].model.labels != model.labels || vms_[vm].model.balloon != model.balloon;
-  if (vms_[vm].model.memory != model.memory) vms_[vm].memory = GuestMemory{model};
+      vms_[vm].model.labels != model.labels || vms_[vm].model.pins_memory != model.pins_memory;
+  if (vms_[vm].model.memory != model.memory) {
+    vms_[vm].memory = GuestMemory{model};
+    for (const std::size_t host : vms_[vm].on)
+      find_domain(host, vm)->swap = {};
+  }
   vms_[vm].model = std::move(model);
   stir(vm);
   if (!relabeled) return;
@@ -207,7 +215,7 @@ std::int64_t World::serve(Domain& domain, std::int64_t ms) {
   domain.wait_ns += domain.waits * ms;
   const std::int64_t lacked_ns = (domain.wants - domain.rate) * ms;
   totals_.lost_ns += lacked_ns;
-  if (domain.lacks_memory) totals_.sla.guests_short += Duration{ms};
+  if (domain.paused_on) totals_.sla.guests_short += Duration{ms};
   totals_.sla.asked_ns += domain.wants * ms;
   if (domain.job) totals_.sla.lacked_migrating_ns += lacked_ns;
   return domain.job ? 0 : lacked_ns;
@@ -220,8 +228,6 @@ void World::share(Host& host) {
   host.used = own;
   for (Domain& domain : host.domains) {
     domain.wants = executes(domain.state) || domain.paused_on ? vms_[domain.vm].wants : 0;
-    domain.lacks_memory =
-        domain.paused_on || (executes(domain.state) && vms_[domain.vm].memory.is_short());
     host.used += domain.rate = asks(domain);
   }
   if (host.used > max) host.used = own + squeeze(host, max - own);

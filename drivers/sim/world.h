@@ -13,10 +13,10 @@
 
 #include "actors/ports/facts.h"
 #include "actors/ports/vm_snapshots.h"
-#include "drivers/sim/guest_memory.h"
 #include "drivers/sim/load_tape.h"
 #include "drivers/sim/scenario.h"
 #include "drivers/sim/sla.h"
+#include "drivers/sim/swapped_memory.h"
 #include "reactor/scheduler.h"
 
 namespace drivers::sim {
@@ -43,7 +43,10 @@ struct Domain {
   std::int64_t cpu_ns = 0;    ///< CPU time of this domain; starts at 0 on a migration's target
   std::int64_t wait_ns = 0;   ///< how long its vCPUs were ready, but had no core
   Instant since{};            ///< when this domain began
-  bool lacks_memory = false;  ///< its guest has less than it needs, and does no work
+  SwappedMemory swap{};
+  Kib protection{};            ///< memory.low
+  Kib prefetch{};              ///< what its agent wants back from swap in the next second
+  std::int64_t stall_pct = 0;  ///< share of the wanted CPU that it loses by waiting for swap
   std::optional<std::size_t> paused_on{};  ///< the host whose agent has paused it for memory
 };
 
@@ -67,6 +70,9 @@ struct Host {
   std::int64_t energy_uj = 0;       ///< energy since the beginning, in microjoules (mW times ms)
   Instant counted{};                ///< when all counters were last updated
   std::int64_t memory_changes = 0;  ///< grows when the memory of one of its guests changes
+  SwapDisk disk{};
+  std::optional<Kib> foreign_swap{};  ///< another program has taken all swap that was free
+  Kib swap_written{};
 };
 
 /// In milliwatts.
@@ -78,6 +84,19 @@ inline std::int64_t power_asleep(const HostModel& host) {
 struct LeftBehind {
   std::optional<std::size_t> host;  ///< none: no domain has ended yet
   std::int64_t cpu_ns = 0;          ///< CPU time of that domain
+};
+
+/// How long a guest has waited for swap in each of the last 60 minutes.
+class HourlyStalls {
+ public:
+  void add(Duration now, Duration waited);
+  /// Up to the last call of add().
+  Duration last_hour() const { return sum_; }
+
+ private:
+  std::array<Duration, 60> minutes_{};
+  std::int64_t last_ = 0;  ///< the minute of the last call
+  Duration sum_{};
 };
 
 /// What the owner of a VM wants.
@@ -97,6 +116,7 @@ struct Vm {
   /// The snapshots that libvirt knows. An owner who moves the VM takes them along.
   actors::ports::VmSnapshots snapshots = actors::ports::VmSnapshots(model.has_snapshot ? 1 : 0);
   GuestMemory memory{model};
+  HourlyStalls stalls{};
   std::int64_t booted_with = 0;  ///< the CPU generation of the host where it booted
 
   bool runs_nowhere() const { return lost || wish == Wish::off; }
@@ -154,12 +174,19 @@ class World {
 
   /// The guest needs this much memory from now on.
   void need(std::size_t vm, const NeedStep& step);
-  /// What the VM's QEMU uses on each host that has it, and what a host uses for itself.
-  Kib resident(std::size_t vm) const {
-    return ordinary_part(vms_[vm].memory.touched(), vms_[vm].model.binding) + qemu_memory_;
+  /// What the domain's QEMU has in RAM.
+  Kib resident(const Domain& domain) const {
+    const Vm& vm = vms_[domain.vm];
+    return ordinary_part(vm.memory.touched(), vm.model.binding) - domain.swap.size() + qemu_memory_;
   }
+  /// The RAM that the host and its domains use. It may be more than the host has.
+  Kib used_memory(std::size_t host) const;
+  /// What the VM has in the swap of this host, and what all its VMs have there.
+  Kib swapped(std::size_t host, std::size_t vm) const;
+  Kib swap_in_use(std::size_t host) const;
+  Kib free_swap(std::size_t host) const;
   /// What the host uses without any VM. Linux counts all huge pages as used.
-  Kib own_memory(std::size_t host) const { return own_memory_ + hosts_[host].model.huge_pages(); }
+  Kib own_memory(std::size_t host) const;
   /// The CPU generation that the VM needs while it runs on this host.
   std::int64_t cpu_needed(std::size_t host, std::size_t vm) const;
   struct NodeUse {
@@ -171,8 +198,16 @@ class World {
   /// False if QEMU would not get the VM's huge pages on this host.
   bool has_huge_pages_for(std::size_t host, std::size_t vm) const;
 
+  // What Linux does for an agent.
+  void swap_out(std::size_t host, std::size_t vm, Kib amount);
+  void swap_in(std::size_t host, std::size_t vm, Kib amount);
+  void protect(std::size_t host, std::size_t vm, Kib amount) {
+    find_domain(host, vm)->protection = amount;
+  }
+  /// See FaultKind::swap_slow and swap_full.
+  void spoil_swap(std::size_t host, bool is_slow, bool is_full);
+
   // What libvirtd and QEMU do.
-  void set_balloon(std::size_t vm, Kib size);
   void pause_for_memory(std::size_t host, std::size_t vm, bool paused);
   /// The mark of an agent's pause migrates with the VM.
   void copy_pause_mark(std::size_t vm, std::size_t source, std::size_t target);
@@ -225,7 +260,16 @@ class World {
   void follow_needs(std::size_t vm, std::size_t step);
   void stir(std::size_t vm);
   void run_guests();
+  void run_guest(Domain& domain);
   void kill_if_full(std::size_t host);
+  // These are in world_swap.cpp.
+  Kib swappable(const Domain& domain) const;
+  void write_to_swap(std::size_t host, Domain& domain, Kib amount, std::int64_t wrong_pct);
+  void begin_in_swap(std::size_t host);
+  void swap_if_full(std::size_t host);
+  void read_from_swap(std::size_t host);
+  void churn();
+
   void forget_ends(std::size_t host);
   void set_power(std::size_t host, HostPower power);
   void set_power_after(Duration delay, std::size_t host, HostPower power);
@@ -237,6 +281,7 @@ class World {
   const bool oom_killer_;
   const Kib qemu_memory_, own_memory_;
   std::set<std::size_t> restless_;  ///< VMs whose memory may change in the next second
+  bool churns_ = false;             ///< the timer of churn() runs
   std::vector<Host> hosts_;
   std::vector<Vm> vms_;
   Totals totals_;

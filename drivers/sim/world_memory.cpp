@@ -21,9 +21,19 @@ void World::need(std::size_t vm, const NeedStep& step) {
   stir(vm);
 }
 
-void World::set_balloon(std::size_t vm, Kib size) {
-  vms_[vm].memory.set_balloon(size);
-  stir(vm);
+// The pool of zswap fills first, up to the limit that `nemuri doctor` advises.
+Kib World::own_memory(std::size_t host) const {
+  const HostModel& model = hosts_[host].model;
+  const Kib zswap =
+      model.swap > Kib{} ? std::min(swap_in_use(host) / 3, model.memory / 100) : Kib{};
+  return own_memory_ + model.huge_pages() + zswap;
+}
+
+Kib World::used_memory(std::size_t host) const {
+  Kib out = own_memory(host);
+  for (const Domain& domain : hosts_[host].domains)
+    out += resident(domain);
+  return out;
 }
 
 void World::pause_for_memory(std::size_t host, std::size_t vm, bool paused) {
@@ -49,20 +59,29 @@ void World::stir(std::size_t vm) {
 
 void World::run_guests() {
   std::set<std::size_t> hosts;
-  for (const std::size_t place : std::exchange(restless_, {})) {
-    Vm& vm = vms_[place];
-    hosts.insert(vm.on.begin(), vm.on.end());
-    const auto runs = [&](std::size_t host) { return executes(domain(host, place)->state); };
-    const bool was_short = vm.memory.is_short();
-    if (std::ranges::any_of(vm.on, runs) && vm.memory.run(vm.model)) stir(place);
-    if (vm.memory.is_short() == was_short) continue;
-    if (!was_short) ++totals_.sla.shortages;
-    want(place, vm.wants);
-  }
+  for (const std::size_t vm : std::exchange(restless_, {}))
+    for (const std::size_t host : vms_[vm].on) {
+      hosts.insert(host);
+      if (Domain& here = *find_domain(host, vm); executes(here.state)) run_guest(here);
+    }
   for (const std::size_t host : hosts) {
     ++hosts_[host].memory_changes;
+    if (hosts_[host].model.swap > Kib{}) {
+      bring_up_to_date(hosts_[host]);
+      read_from_swap(host);
+      swap_if_full(host);
+      share(hosts_[host]);
+    }
     if (oom_killer_) kill_if_full(host);
   }
+}
+
+// A guest that waits for pages grows no further meanwhile.
+void World::run_guest(Domain& domain) {
+  Vm& vm = vms_[domain.vm];
+  const GuestMemory before = vm.memory;
+  if (domain.stall_pct == 100 || vm.memory.run(vm.model)) stir(domain.vm);
+  if (vm.memory.used() > before.used()) domain.swap.grow(vm.memory.used() - before.used(), before);
 }
 
 bool World::has_huge_pages_for(std::size_t host, std::size_t vm) const {
@@ -88,7 +107,7 @@ World::NodeUse World::node_use(std::size_t host) const {
     const auto& binding = vms_[domain.vm].model.binding;
     const auto part =
         binding && !binding->memory.empty() ? binding->memory[0] : actors::ports::BoundMemory{};
-    Kib rest = part.page_size ? part.size : resident(domain.vm);
+    Kib rest = part.page_size ? part.size : resident(domain);
     for (std::size_t step = 0; step < pools.size(); ++step) {
       actors::ports::PagePool& pool = pools[(domain.vm + step) % pools.size()];
       const bool has_node = part.nodes.empty() || std::ranges::count(part.nodes, pool.node) > 0;
@@ -102,24 +121,22 @@ World::NodeUse World::node_use(std::size_t host) const {
   return out;
 }
 
-// Linux kills the largest process of a full host or NUMA node. Hosts have no swap space, and a VM
-// that arrives takes all its memory at once.
+// Linux kills the largest process of a full host or NUMA node. A VM that arrives takes all its
+// memory at once.
 void World::kill_if_full(std::size_t host) {
-  Kib used = own_memory(host);
-  for (const Domain& domain : hosts_[host].domains)
-    used += resident(domain.vm);
-  const bool is_full = used > hosts_[host].model.memory;
+  const bool is_full = used_memory(host) > hosts_[host].model.memory + free_swap(host);
   if (!is_full && !hosts_[host].model.layout) return;
   const std::set<std::size_t> on_full_nodes = node_use(host).on_full_nodes;
-  std::optional<std::size_t> largest;
+  const Domain* largest = nullptr;
   for (const Domain& domain : hosts_[host].domains) {
     const bool is_candidate = !domain.job && (is_full || on_full_nodes.contains(domain.vm));
-    if (is_candidate && (!largest || resident(domain.vm) > resident(*largest))) largest = domain.vm;
+    if (is_candidate && (!largest || resident(domain) > resident(*largest))) largest = &domain;
   }
   if (!largest) return;
+  const std::size_t vm = largest->vm;
   ++totals_.sla.killed;
-  wish(*largest, Wish::off);
-  end(host, *largest, actors::ports::ShutoffReason::crashed);
+  wish(vm, Wish::off);
+  end(host, vm, actors::ports::ShutoffReason::crashed);
   kill_if_full(host);
 }
 

@@ -169,16 +169,11 @@ void read_memory(const xml_node& domain, VmRequirements& into) {
                       attribute(backing.child("access"), "mode") == "shared";
   const bool at_once = attribute(backing.child("allocation"), "mode") == "immediate";
   if (shared || at_once || backing.child("locked")) into.fills_memory = true;
-  const xml_node balloon = domain.child("devices").child("memballoon");
-  const bool is_pinned =
-      pages || into.fills_memory ||
-      domain.select_node(
-          "launchSecurity | devices/memory[@model='virtio-mem'] | devices/hostdev[@type!='usb'] | "
-          "devices/interface[@type='hostdev' or @type='vdpa']");
-  if (!is_pinned && attribute(balloon, "model").starts_with("virtio"))
-    into.balloon = attribute(balloon, "autodeflate") == "on"
-                       ? actors::ports::BalloonKind::autodeflate
-                       : actors::ports::BalloonKind::plain;
+  const bool has_pinning_device = domain.select_node(
+      "launchSecurity | devices/memory[@model='virtio-mem'] | devices/hostdev[@type!='usb'] | "
+      "devices/interface[@type='hostdev' or @type='vdpa']");
+  if (pages || into.fills_memory || has_memory_in_file(domain) || has_pinning_device)
+    into.pins_memory = true;
 }
 
 // Other software marks its VMs with XML namespaces of its own. CloudStack uses SMBIOS.

@@ -30,20 +30,6 @@ std::string without_secrets(const std::string& xml) {
   return secrets.empty() ? xml : text_of(document.document_element());
 }
 
-// libvirt always prints both elements like this. All other bytes stay as they are.
-std::string without_own_balloon(std::string xml) {
-  const auto number_after = [&](std::string_view tag) {
-    const std::size_t at = xml.find(tag),
-                      first = at == xml.npos ? xml.size() : xml.find('>', at) + 1;
-    return std::string_view{xml}.substr(first, xml.find('<', first) - first);
-  };
-  const std::string_view current = number_after("\n  <currentMemory ");
-  if (actors::ports::is_own_size({actors::to_number(current).value_or(0)}))
-    xml.replace(static_cast<std::size_t>(current.data() - xml.data()), current.size(),
-                std::string{number_after("\n  <memory ")});
-  return xml;
-}
-
 std::optional<std::string> with_appended_logs(const std::string& xml) {
   constexpr auto kEmptied =
       "(domain/devices//*[@type='file']/source[@path] | "

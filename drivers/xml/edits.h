@@ -12,9 +12,6 @@ std::string replace_uuid(const std::string& xml, const std::string& uuid);
 std::string name_in(const std::string& xml);
 /// A domain without the passwords and cookies that only VIR_DOMAIN_XML_SECURE shows.
 std::string without_secrets(const std::string& xml);
-/// The live XML of a domain, with all its memory if nemuri has set its balloon. So nemuri's size
-/// gets into no definition.
-std::string without_own_balloon(std::string xml);
 /// The domain with append='on' for each file that a character device writes. Otherwise the target
 /// of a migration empties these files. None: the domain needs no change.
 std::optional<std::string> with_appended_logs(const std::string& xml);

@@ -206,15 +206,16 @@ TEST_CASE("budgets: an unbound VM on its way cannot take the node of a bound VM 
   CHECK(world.sim().totals().sla.killed == 0);
 }
 
-TEST_CASE("budgets: a VM in huge pages takes no memory from the guests with balloons") {
-  Settings settings{.reclaim = true};
+TEST_CASE("budgets: a VM in huge pages sends no memory of other guests to swap") {
+  Settings settings{.reclaim = true, .cold_after = 2min};
   settings.hosts.push_back({.name = {"h1"}});
   World world{settings};
   world.hardware("h1").layout = layout(1, 6, 10);
+  world.hardware("h1").swap = gib(6);
   world.define({.name = "pages",
                 .on = {"h1"},
                 .memory = gib(10),
-                .balloon = drivers::sim::BalloonModel::none,
+                .pins_memory = true,
                 .binding = in_pages(10)});
   for (const char* vm : {"pages", "a", "b", "c"})
     world.add(vm, "h1", 20);
@@ -224,7 +225,7 @@ TEST_CASE("budgets: a VM in huge pages takes no memory from the guests with ball
     given += given_to(world.pool(), vm_id(vm));
   REQUIRE(given < gib(6));
   CHECK(given > gib(9) / 2);
-  CHECK(memory_to_admit(world.pool(), world.seen("h1")) > gib(5));
+  CHECK(given_to(world.pool(), vm_id("pages")) == gib(10));
 }
 
 TEST_CASE("budgets: the simulated Linux kills a VM when a bound node is full") {

@@ -30,25 +30,20 @@ bool explains_pause(const World& world, World::Name name) {
       lines, [](const auto& line) { return line.why.starts_with("nemuri has paused it"); });
 }
 
-/// wh1 has 16 GiB. `fixed` has 8 GiB, and may not leave. `grower` was squeezed beside it, and has
-/// then taken its memory back, until the agent paused it. s1 is in maintenance.
+/// wh1 has 16 GiB. `fixed` has 8 GiB, and may not leave. The owner of `grower` has started it there
+/// with 12 GiB. It has then grown, until the agent paused it. s1 is in maintenance.
 World with_paused_vm() {
   Settings settings = pool_of(1, 1);
-  settings.reclaim = true;
   for (HostConfig& host : settings.hosts)
     host.may_sleep = false;
   World world{settings};
   world.hardware("wh1").memory = {16 << 20};
   world.add("fixed", "wh1", 50, 8);
-  world.vm("fixed").labels = {"hosts=wh1", "reclaim=no"};
-  world.add("grower", "s1", 50, 12);
-  world.vm("grower").labels = {"min_memory=4GiB"};
-  drivers::sim::VmModel model = world.sim().vms()[world.vm_at("grower")].model;
-  model.balloon = drivers::sim::BalloonModel::autodeflate;
-  world.sim().remodel(world.vm_at("grower"), model);
+  world.vm("fixed").labels = {"hosts=wh1"};
   world.run(15s);
   world.give(input::MaintenanceAsked{{"s1"}, true});
-  REQUIRE(world.run_until([&] { return world.parked("grower"); }, 20min));
+  world.define({.name = "grower", .on = {"wh1"}, .memory = {12 << 20}, .resident_pct = 40});
+  world.add("grower", "wh1", 50);
   world.run(1min);
   world.sim().need(world.vm_at("grower"), {.need = {11 << 20}});
   REQUIRE(world.run_until([&] { return is_paused(world, "wh1"); }, 2min));

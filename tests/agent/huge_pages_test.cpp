@@ -2,15 +2,12 @@
 #include "tools/agent/huge_pages.h"
 
 #include <doctest/doctest.h>
-#include <fcntl.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <unistd.h>
 
 #include <cstring>
 #include <fstream>
-
-#include "reactor/fd.h"
 
 using namespace tools::agent;
 
@@ -47,9 +44,9 @@ TEST_CASE("huge pages: full ranges are joined, also with a page of zeros; unused
   };
   zeros(memory + kHuge, kSmall);
   zeros(memory + 3 * kHuge, kHuge - kSmall);
-  const reactor::Fd pagemap{open("/proc/self/pagemap", O_RDONLY | O_CLOEXEC)};
+  const ProcessPages process{"/proc", getpid()};
   for (std::uint64_t n = 0; n < 4; ++n)
-    CHECK(is_resident(pagemap.get(), begin + n * kHuge) == (n < 2));
+    CHECK(is_resident(process, begin + n * kHuge) == (n < 2));
   const AddressRange range{begin, begin + 2 * kHuge};
   const bool has_huge_pages = madvise(memory, 2 * kHuge, MADV_HUGEPAGE) == 0;
   if (has_huge_pages) CHECK(std::ranges::count(split_mappings("/proc", getpid()), range) == 1);

@@ -70,15 +70,13 @@ TEST_CASE_FIXTURE(OddHost, "stuck VM: the other guests are still read, on anothe
 }
 
 TEST_CASE_FIXTURE(OddHost, "stuck VM: its pauses hang, and another VM can still be paused") {
-  using actors::agent::MemoryAction;
   libvirt.hangs = true;
   int failures = 0;
   for (int call = 0; call < 3; ++call)  // more than the agent has threads for
-    agent.change_memory({MemoryAction::Kind::pause, libvirt.odd_id},
-                        [&](const auto& result) { failures += result.ok() ? 0 : 1; });
-  const auto paused = answer<reactor::Unit>([&](const auto& done) {
-    agent.change_memory({MemoryAction::Kind::pause, libvirt.well_id}, done);
-  });
+    agent.change(libvirt.odd_id, virDomainSuspend,
+                 [&](const auto& result) { failures += result.ok() ? 0 : 1; });
+  const auto paused = answer<reactor::Unit>(
+      [&](const auto& done) { agent.change(libvirt.well_id, virDomainSuspend, done); });
   CHECK(paused.ok());
   CHECK(running.until([&] { return failures == 3; }));
 }

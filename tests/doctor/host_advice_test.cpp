@@ -111,4 +111,29 @@ TEST_CASE("locks: a VM whose definition could not be read is named") {
   CHECK(doctor::advice_on_unread_vms(pool).at(0).starts_with("web1 on h1 is not checked"));
 }
 
+TEST_CASE("doctor: it says what a host lacks for memory.reclaim") {
+  constexpr actors::Kib kGib{1 << 20};
+  const auto advice = [&](const std::optional<actors::ports::SwapSpace>& swap) {
+    HostFacts facts;
+    facts.swap = swap;
+    doctor::PoolSeen pool = pool_with({facts, facts});
+    for (doctor::HostSeen& host : pool.hosts)
+      host.info->memory = kGib * 251 - actors::ports::kMib;
+    const auto all = doctor::advice_on_swap(pool);
+    REQUIRE(all.size() <= 1);
+    return all.empty() ? "" : all.front();
+  };
+  const auto has = [](const std::string& text, const char* part) {
+    CHECK_MESSAGE(text.find(part) != std::string::npos, text);
+  };
+  for (const char* part :
+       {"no swap on: h1 h2", "fallocate -l 251G", "pri=7379", "zswap", "crypttab"})
+    has(advice(actors::ports::SwapSpace{}), part);
+  has(advice(std::nullopt), "upgrade nemuri-agent");
+  has(advice({{.fault = "sdb is a rotating disk"}}), "why: sdb is a rotating disk");
+  has(advice({{.size = kGib * 8, .is_encrypted = true}}), "enlarge it to 251 GiB");
+  has(advice({{.size = kGib * 251}}), "not encrypted on: h1 h2");
+  CHECK(advice({{.size = kGib * 251, .is_encrypted = true}}).empty());
+}
+
 }  // namespace host_advice_test

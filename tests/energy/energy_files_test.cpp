@@ -60,4 +60,21 @@ TEST_CASE("energy files: damaged lines are skipped and counted") {
   CHECK(sum == 12);
 }
 
+TEST_CASE("energy files: a day that nemuri 1.0 began goes on with the writes to swap") {
+  const TempFolder folder;
+  const MinuteFiles files{folder.file("energy")};
+  std::string old_line = "1767225600,a";
+  for (std::size_t i = 0; i < actors::kCauses + 6; ++i)
+    old_line += ",1";
+  std::filesystem::create_directory(folder.file("energy"));
+  std::ofstream{folder.file("energy/2026-01-01.csv")} << "unix_time,name,...\n" << old_line << '\n';
+  EnergyEntry next = minute(kNewYear + kMinute, "a", 8);
+  next.joules.swap_written_kib = 77;
+  REQUIRE(files.append({next}).ok());
+  std::vector<std::int64_t> written;
+  const auto note = [&](const EnergyEntry& one) { written.push_back(one.joules.swap_written_kib); };
+  CHECK(files.read(kNewYear, note) == 0);
+  CHECK(written == std::vector<std::int64_t>{0, 77});
+}
+
 }  // namespace

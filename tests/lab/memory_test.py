@@ -1,6 +1,5 @@
 #!/usr/bin/python3
-"""Real guests whose caches are full. Two fit on a host, or three with balloons."""
-import re
+"""Real guests whose caches are full. Two fit on a host, but three do not. tests/room/swap_test.py has `memory.reclaim`."""
 import time
 import unittest
 
@@ -13,10 +12,10 @@ DATA = (f"<disk type='file'><driver name='qemu' type='raw' cache='none'/><source
         "<target dev='vdb' bus='virtio'/><readonly/></disk>")
 
 
-def boot(lab, devices="", **places):
+def boot(lab, **places):
     lab("in", "h1", "sh", "-c", f"[ -e {SHARED}/data ] || yes | dd of={SHARED}/data bs=1M count={GUEST_MIB} iflag=fullblock oflag=direct")
     for vm, host in places.items():
-        lab("guest", host, vm, "--memory", str(GUEST_MIB), "--persistent", "--device", DATA + devices)
+        lab("guest", host, vm, "--memory", str(GUEST_MIB), "--persistent", "--device", DATA)
 
 
 class Memory(PoolTest):
@@ -24,12 +23,9 @@ class Memory(PoolTest):
 
     def setUp(self):
         super().setUp()
-        for host in self.lab.names:  # or the plan of the last case would squeeze its namesakes
+        for host in self.lab.names:  # or the plan of the last case would count for its namesakes
             self.lab("agent", host, "kill")
             self.lab("agent", host, "start")
-
-    def mib(self, vm, figure):
-        return int(re.search(rf"{figure} (\d+)", self.virsh(self.lab("where", vm), "dommemstat", vm))[1]) >> 10
 
     def state_of(self, host):
         return next(one["state"] for one in self.controller.status()["hosts"] if one["name"] == host)
@@ -81,29 +77,6 @@ class Memory(PoolTest):
         self.assertIn("running", self.virsh("h2", "domstate", "vm2"))
         for options in ([], ["--inactive"]):
             self.assertNotIn("paused", self.virsh("h2", "dumpxml", *options, "vm2"))
-        self.verify()
-
-    def test_guests_are_squeezed_onto_one_host_until_one_needs_its_memory(self):
-        boot(self.lab, vm0="h1", vm1="h1", vm2="h2")
-        for vm in ("vm0", "vm1", "vm2"):
-            self.lab("cache", vm)
-            self.assertGreater(self.mib(vm, "rss"), GUEST_MIB * 0.9)
-        self.run_pool({**RESERVES, "memory": {"reclaim": True}})
-        until(lambda: self.state_of("h2") == "asleep", 400, "h2 sleeps")
-        self.report(str([{one: self.mib(vm, one) for one in ("actual", "rss", "usable")} for vm in ("vm0", "vm1", "vm2")]))
-        self.assertIn(f">{GUEST_MIB << 10}</currentMemory>", self.virsh("h1", "dumpxml", "--inactive", "vm2"))
-
-        for vm in self.controller.status()["vms"]:
-            self.assertLess(vm["need_kib"], vm["max_memory_kib"] - vm["balloon_kib"])
-
-        self.lab("agent", "h1", "kill")
-        self.lab("agent", "h1", "start")
-        time.sleep(10)
-        mark = self.tail.mark()
-        self.lab.load("vm2", 20, 30, 520)
-        self.wait(actor="vm", text="migrated to h2", after=mark)
-        until(lambda: all(self.mib(vm, "actual") == GUEST_MIB for vm in ("vm0", "vm1", "vm2")), 60, "all have their memory back")
-        until(lambda: self.mib("vm2", "usable") < GUEST_MIB - 520, 60, "vm2 uses it")
         self.verify()
 
 

@@ -322,10 +322,10 @@ TEST_CASE("command: a plan for the memory of a full host") {
   command.kind = CommandKind::plan_memory;
   command.boot.text = "b1";
   CHECK_FALSE(decode_command(as_value(encode_command(command))).ok());
-  command.memory = MemoryPlan{.limit = {1 << 30}, .arrivals = {{vm_id("a"), {1 << 20}}}};
+  MemoryPlan::Reclaim reclaim{.cold_after = Duration{3'600'000}};
   for (int n = 1; n <= 1'000; ++n)
-    command.memory->guests.push_back(
-        {vm_id(uuid(n)), {3 << 20}, {2 << 20}, BalloonKind::autodeflate, n == 7});
+    reclaim.guests.push_back({vm_id(uuid(n)), {2 << 20}, {3 << 20}, {4 << 20}, n == 7});
+  command.memory = MemoryPlan{reclaim, std::vector{vm_id("a")}};
   CHECK(decode_command(as_value(encode_command(command))).value().memory == command.memory);
 }
 

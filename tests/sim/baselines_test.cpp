@@ -70,7 +70,7 @@ TEST_CASE("baseline none: the same hosts, all awake, with every policy") {
   }
 }
 
-TEST_CASE("baseline ideal: as many hosts as the memory needs, also with balloons") {
+TEST_CASE("baseline ideal: as many hosts as the memory needs, also with reclaim") {
   CHECK(ideal_of(four_on_eight()).milliwatts == 3 * 53'000 + 5 * 7'000 + 47'000 / 10);
   CHECK(ideal_of(four_on_eight({{"conf.memory.reclaim", "true"}})).hosts_on == 2);
 }

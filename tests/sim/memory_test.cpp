@@ -1,4 +1,4 @@
-// memory.reclaim on simulated rack servers, with the bad cases. Hosts have no swap space.
+// memory.reclaim on simulated rack servers, with the bad cases.
 #include <doctest/doctest.h>
 
 #include "tools/sim/experiments/simulation.h"
@@ -10,14 +10,16 @@ using namespace drivers::sim;
 
 constexpr Kib kGib{1 << 20};
 
-// 13 VMs of 16 GiB need two hosts, or one with balloons.
+// 13 VMs of 16 GiB need two hosts, or one with swap. Each needs 4 GiB. The short `cold_after`
+// keeps the tests quick.
 constexpr const char* kPool = R"(
 length: 100h
-conf: {memory: {reclaim: true}}
+conf: {memory: {reclaim: true, cold_after: 5m}}
 link: {bandwidth_mb_s: 1250, usable: 80%}
 hosts:
-  - {name: first, may_sleep: false, cores: 24, memory: 128GiB}
-  - {name: "h{n}", count: 2, cores: 24, memory: 128GiB, s3: false, suspend_takes: 30s, resume_takes: 240s}
+  - {name: first, may_sleep: false, cores: 24, memory: 128GiB, swap: 128GiB}
+  - {name: "h{n}", count: 2, cores: 24, memory: 128GiB, swap: 128GiB, s3: false,
+     suspend_takes: 30s, resume_takes: 240s}
 vms:
   - {name: "vm{n}", count: 13, on: [first, h0], memory: 16GiB, load: [{at: 0s, cpu: 10%}]}
 )";
@@ -33,24 +35,26 @@ struct Pool {
     REQUIRE(sla().killed == 0);
   }
   void pack() {
-    run(20min);
+    run(40min);
     REQUIRE(hosts_in_use() == 1);
   }
   World& world() { return sim->models().world(); }
   const Sla& sla() { return world().totals().sla; }
-  Kib actual(std::size_t vm) { return world().vms()[vm].memory.actual(); }
+  Kib swapped(std::size_t vm) { return world().swapped(0, vm) + world().swapped(1, vm); }
+  Kib swapped() { return world().swap_in_use(0) + world().swap_in_use(1) + world().swap_in_use(2); }
+  void grow_all(Kib need) {
+    for (std::size_t vm = 0; vm < scenario.vms.size(); ++vm)
+      world().need(vm, {.need = need});
+  }
   std::ptrdiff_t hosts_in_use() {
     return std::ranges::count_if(world().hosts(),
                                  [](const Host& host) { return !host.domains.empty(); });
   }
-  bool all_have(Kib memory) {
-    return std::ranges::all_of(world().vms(),
-                               [&](const Vm& vm) { return vm.memory.actual() >= memory; });
-  }
-  bool all_run() {
-    return std::ranges::all_of(world().hosts(), [](const Host& host) {
-      return std::ranges::none_of(host.domains, &Domain::lacks_memory);
-    });
+  /// True if no guest waits for swap within the next minute.
+  bool runs_freely() {
+    const Duration before = sla().guests_short;
+    run(1min);
+    return sla().guests_short - before < 1s;
   }
   bool said(const char* text) const { return tail.find(text) != std::string::npos; }
 
@@ -77,78 +81,89 @@ TEST_CASE_FIXTURE(Pool, "a host that lacks both memory and CPU does not fill the
   CHECK_FALSE(said("is short of memory"));
 }
 
-TEST_CASE_FIXTURE(Pool, "reclaim: guests keep their minimum, and a VM shrinks before it moves") {
+TEST_CASE_FIXTURE(Pool, "reclaim: a host sleeps, and each guest keeps its minimum") {
+  scenario.vms.resize(11);
   scenario.vms[0].labels = {"reclaim=no"};
-  scenario.vms[2].labels = {"min_memory=11GiB"};
-  do
-    run(1s);
-  while (!sim->models().migrator().migrating(1) && now < 20min);
-  CHECK(actual(1) < kGib * 10);
+  scenario.vms[2].labels = {"min_memory=12GiB"};
+  scenario.vms[4].pins_memory = true;
   pack();
-  CHECK(actual(0) == kGib * 16);
-  CHECK(actual(2) >= kGib * 11);
-  CHECK(all_have(kGib * 8));
+  CHECK(said("is emptied step by step"));
+  CHECK(swapped(0) == Kib{});
+  CHECK(swapped(2) <= kGib * 4);
+  CHECK(swapped(4) == Kib{});
+  for (std::size_t vm = 0; vm < scenario.vms.size(); ++vm)
+    CHECK(swapped(vm) <= kGib * 8);
   CHECK(sla().shortages == 0);
 }
 
-TEST_CASE_FIXTURE(Pool, "reclaim: no guest loses memory if no host can sleep for it") {
+TEST_CASE_FIXTURE(Pool, "reclaim: no memory goes to swap if no host can sleep for it") {
   SUBCASE("the host never sleeps") {
     scenario.settings.power.never_sleep = {"h0"};
   }
   SUBCASE("a dry run") {
     scenario.settings.dry_run = true;
   }
-  SUBCASE("too few guests have a balloon") {
+  SUBCASE("reclaim is off") {
+    scenario.settings.reclaim = false;
+  }
+  SUBCASE("too many guests are exempt") {
     for (VmModel& vm : std::span{scenario.vms}.first(4))
-      vm.balloon = BalloonModel::none;
+      vm.labels = {"reclaim=no"};
+  }
+  SUBCASE("the guests use their memory") {
+    for (VmModel& vm : scenario.vms)
+      vm.needs = {{0s, kGib * 12}};
+  }
+  SUBCASE("the VMs do not fit into RAM and swap at their full size") {
+    scenario.hosts[0].swap = kGib * 64;
+  }
+  SUBCASE("it would take more writes than a day allows") {
+    scenario.settings.swap_writes_pct = 10;
   }
   run(1h);
-  CHECK(all_have(kGib * 16));
+  CHECK(hosts_in_use() == 2);
+  CHECK(sla().swap_written == Kib{});
 }
 
 TEST_CASE_FIXTURE(Pool,
-                  "reclaim: a guest gets more within two seconds, also without a controller") {
+                  "reclaim: a guest that grows waits only briefly, also without a controller") {
   SUBCASE("with") {}
   SUBCASE("without") {
-    scenario.faults = {{FaultKind::controller_killed, {}, 15min, 1h}};
+    scenario.faults = {{FaultKind::controller_killed, {}, 39min, 2h}};
   }
   SUBCASE("with a new agent") {
-    scenario.faults = {{FaultKind::controller_killed, {}, 15min, 1h},
-                       {FaultKind::agent_dead, {"first"}, 16min, 17min}};
+    scenario.faults = {{FaultKind::controller_killed, {}, 37min, 2h},
+                       {FaultKind::agent_dead, {"first"}, 38min, 39min}};
   }
   pack();
-  world().need(3, {.need = kGib * 13});
+  REQUIRE(swapped(2) > kGib * 4);
+  const Duration before = sla().guests_short;
+  world().need(2, {.need = kGib * 13});
   run(1min);
-  CHECK(actual(3) >= kGib * 13);
-  CHECK(sla().guests_short <= 2s);
+  CHECK(swapped(2) <= kGib * 3);
+  CHECK(sla().guests_short - before < 36s);  // 1 % of an hour
 }
 
-TEST_CASE_FIXTURE(Pool, "reclaim: all guests grow at once, while the next host boots") {
-  SUBCASE("plain") {}
-  SUBCASE("autodeflate") {
-    for (VmModel& vm : scenario.vms)
-      vm.balloon = BalloonModel::autodeflate;
+TEST_CASE_FIXTURE(Pool, "reclaim: all guests grow at once, so a host wakes and none is killed") {
+  SUBCASE("on a good SSD") {}
+  SUBCASE("another program has filled the swap") {
+    scenario.faults = {{FaultKind::swap_full, {"first"}, 39min, 5h}};
   }
   pack();
-  for (std::size_t vm = 1; vm < scenario.vms.size(); ++vm)
-    world().need(vm, {.need = kGib * 13});
-  run(2min);
-  CHECK(all_have(kGib * 8));
-  CHECK_FALSE(all_run());
-  run(10min);
+  grow_all(kGib * 13);
+  run(30min);
   CAPTURE(tail);
-  CHECK(all_run());
+  CHECK(hosts_in_use() >= 2);
+  CHECK(runs_freely());
 }
 
-TEST_CASE_FIXTURE(Pool,
-                  "reclaim: guests grow during their backups, and a host is ready when those end") {
-  for (std::size_t vm = 0; vm < scenario.vms.size(); ++vm) {
-    scenario.deeds.push_back({ManualActionKind::job, vm, 0, 21min, 60min});
-    scenario.vms[vm].needs = {{25min, kGib * 11}};
-  }
+TEST_CASE_FIXTURE(Pool, "reclaim: lasting waits for a slow disk are an overload") {
+  scenario.faults = {{FaultKind::swap_slow, {"first"}, 40min, 100h}};
+  for (VmModel& vm : scenario.vms)
+    vm.churn_pct = 5;
   pack();
-  run(42min);
-  CHECK(all_run());
+  run(2h);
+  CHECK(hosts_in_use() >= 2);
 }
 
 TEST_CASE_FIXTURE(Pool, "reclaim: guests reboot, and write to all their memory") {
@@ -156,89 +171,44 @@ TEST_CASE_FIXTURE(Pool, "reclaim: guests reboot, and write to all their memory")
   for (std::size_t vm = 0; vm < 3; ++vm)
     world().need(vm, {.need = kGib * 4, .reboots = true});
   run(12min);
-  CHECK(all_run());
-}
-
-TEST_CASE_FIXTURE(
-    Pool, "reclaim: a balloon is released while its guest reboots, and QEMU shows the old size") {
-  pack();
-  world().need(0, {.need = kGib * 4, .reboots = true});
-  for (std::size_t vm = 5; vm < scenario.vms.size(); ++vm) {
-    world().wish(vm, Wish::off);
-    world().end(0, vm, actors::ports::ShutoffReason::crashed);
-  }
-  run(1min);
-  CHECK(world().vms()[0].memory.shown() == kGib * 16);
-}
-
-TEST_CASE_FIXTURE(Pool, "reclaim: a guest that keeps its memory counts in full") {
-  SUBCASE("it ignores the balloon") {
-    scenario.vms[0].balloon = BalloonModel::ignores;
-  }
-  SUBCASE("it lies") {
-    scenario.vms[0].balloon = BalloonModel::lies;
-  }
-  pack();
-  CHECK(sim->reconciler().pool().memory_of(vm_id(0)) > kGib * 16);
-}
-
-TEST_CASE_FIXTURE(Pool, "reclaim: a guest that its owner pauses keeps its reservation") {
-  scenario.deeds = {{ManualActionKind::pause, 0, 0, 21min, 40min}};
-  pack();
-  run(10min);
-  CHECK(sim->reconciler().pool().memory_of(vm_id(0)) < kGib * 9);
-}
-
-TEST_CASE_FIXTURE(Pool, "reclaim: a size that an operator has set stays") {
-  pack();
-  world().set_balloon(0, kGib * 6);
-  world().set_balloon(1, kGib * 12);
-  run(2h);
-  CHECK(actual(0) == kGib * 6);
-  CHECK(actual(1) == kGib * 12);
-}
-
-TEST_CASE_FIXTURE(Pool, "reclaim: a precopy is cancelled if its guest runs short") {
-  scenario.settings.migration.mode = actors::ports::MigrationMode::precopy;
-  scenario.link.bytes_s /= 8;
-  do
-    run(1s);
-  while (!sim->models().migrator().migrating(1) && now < 20min);
-  world().need(1, {.need = kGib * 12});
-  run(20s);
-  CHECK(said("its guest needs more memory"));
-  CHECK(all_run());
+  CHECK(runs_freely());
 }
 
 TEST_CASE_FIXTURE(Pool,
                   "reclaim: a VM that its owner starts gets room, and a restart moves nothing") {
-  scenario.deeds = {{ManualActionKind::shut_down, 0, 0, 1min, 25min}};
-  scenario.faults = {{FaultKind::controller_killed, {}, 40min, 41min}};
+  scenario.vms.resize(12);
+  scenario.deeds = {{ManualActionKind::shut_down, 0, 0, 1min, 45min}};
+  scenario.faults = {{FaultKind::controller_killed, {}, 80min, 81min}};
   pack();
+  run(39min);
+  REQUIRE(hosts_in_use() == 1);
   tail.clear();
   run(1h);
   CHECK_FALSE(said("migrated"));
-  CHECK(sla().guests_short == 0s);
 }
 
-TEST_CASE_FIXTURE(Pool, "reclaim: switched off, it wakes a host and releases all balloons") {
+TEST_CASE_FIXTURE(Pool, "reclaim: switched off, it wakes a host and brings all memory back") {
   pack();
   actors::Settings settings = scenario.settings;
   settings.reclaim = false;
   sim->controller().command(actors::input::NewSettings{settings, {}});
-  run(10min);
-  CHECK(all_have(kGib * 16));
+  run(20min);
+  CHECK(hosts_in_use() == 2);
+  CHECK(swapped() < kGib);
 }
 
-TEST_CASE_FIXTURE(Pool, "reclaim: a host wakes before the second morning") {
+TEST_CASE_FIXTURE(Pool, "reclaim: the memory is back in RAM before the second morning") {
+  scenario.settings.swap_writes_pct = 300;  // for two drains in a day
   for (VmModel& vm : scenario.vms)
     vm.needs = {{2h, kGib * 12}, {3h, kGib * 4}, {26h, kGib * 12}};
   run(24h);
   CHECK(hosts_in_use() == 1);
-  const Duration before = sla().guests_short;
-  run(2h + 10min);
-  CHECK(before > 0s);
-  CHECK(sla().guests_short == before);
+  REQUIRE(sla().shortages > 0);
+  run(119min);
+  CHECK(hosts_in_use() == 2);
+  const std::int64_t before = sla().shortages;
+  run(10min);
+  CHECK(sla().shortages == before);
 }
 
 }  // namespace memory_test

@@ -119,8 +119,12 @@ TEST_CASE("shadow: the tail has each move once, and none to a host without room"
   CHECK(dry.limits() == "memory is the limit: the VMs need 2 hosts for it, but only 1 for CPU\n");
 }
 
-TEST_CASE("shadow: with balloons another host sleeps, also after a restart") {
-  DryRun dry{kThree, {{"vms.vm{n}.memory", "4GiB"}, {"conf.memory.reclaim", "true"}}};
+TEST_CASE("shadow: with reclaim another host sleeps, also after a restart") {
+  DryRun dry{kThree,
+             {{"vms.vm{n}.memory", "4GiB"},
+              {"conf.memory.reclaim", "true"},
+              {"conf.memory.cold_after", "2m"},
+              {"hosts.h{n}.memory", "10GiB"}}};
   const Savings before = dry.run_for(20min);
   CHECK(before.asleep.size() == 2);
   CHECK(before.donors.at(0) == "vm0 2.0 GiB");

@@ -10,6 +10,7 @@ import unittest
 SCENARIOS = os.path.join(os.path.dirname(__file__), "..", "scenarios")
 TRACES = os.environ.get("NEMURI_TRACES")
 OFFICE = f"{TRACES}/rnd-2013-08-week1-100vm"
+RECLAIM = "conf.memory.reclaim=true"
 # With so much memory, four hosts are enough, and CPU is the limit.
 LARGER = ["hosts.first.memory=192GiB", "hosts.host{n}.memory=192GiB", "vms.vm{n}.resident=43%"]
 WITHOUT_S3 = [f"hosts.{host}.{one}" for host in ("first", "host{n}") for one in ("s3=false", "suspend_takes=30s", "resume_takes=240s")]
@@ -88,8 +89,10 @@ class Goals(unittest.TestCase):
         """The figures of one run."""
         figure = medians(scenario, "--no-baselines", *(word for one in settings for word in ("--set", one)))
         self.assertEqual(figure("vms_killed"), 0)
-        self.assertLess(figure("memory_short_pct"), 0.01)
-        self.assertLessEqual(figure("memory_shortages"), 50)
+        reclaims = RECLAIM in settings
+        self.assertLess(figure("memory_short_pct"), 0.1 if reclaims else 0.01)
+        if not reclaims:  # with swap, a wait of a second is the usual price of growth
+            self.assertLessEqual(figure("memory_shortages"), 50)
         self.assertLessEqual(figure("migrations"), 400)
         return figure
 
@@ -98,11 +101,20 @@ class Goals(unittest.TestCase):
 
     @unittest.skipUnless(TRACES, "NEMURI_TRACES names no folder")
     def test_reclaim(self):
-        reclaim = "conf.memory.reclaim=true"
-        business = self.week(f"{TRACES}/business_jul", reclaim, f"memory_trace={TRACES}/business_jul/mem.csv.gz")
-        self.assertLessEqual(business("energy_j") / 3.6e6, 100)
-        office = self.office(reclaim, f"memory_trace={OFFICE}-memMB.csv.gz", *WITHOUT_S3)
+        traces = (f"trace={TRACES}/business_jul/cpu.csv.gz", f"memory_trace={TRACES}/business_jul/mem.csv.gz")
+        equal = self.week("business_jul", RECLAIM, *traces)
+        self.assertLess(equal("energy_j") / 3.6e6, 94.5)
+        self.assertLessEqual(equal("worst_stall_pct"), 1)
+        unequal = self.week("business_jul", RECLAIM, *traces, "base_need=10%", "base_need_to=74%", "seed=2")
+        self.assertLessEqual(unequal("energy_j") / 3.6e6, 100)
+        office = self.office(RECLAIM, f"memory_trace={OFFICE}-memMB.csv.gz", *WITHOUT_S3)
         self.assertLessEqual(office("energy_j") / 3.6e6, 118)
+
+    def test_reclaim_never_costs_a_home_lab_energy(self):
+        for memory in ("24GiB", "32GiB", "64GiB"):
+            with self.subTest(memory):
+                sizes = [f"hosts.{host}.memory={memory}" for host in ("first", "mini{n}")]
+                self.assertLessEqual(self.week("home_lab", RECLAIM, *sizes)("energy_j"), self.week("home_lab", *sizes)("energy_j"))
 
     @unittest.skipUnless(TRACES, "NEMURI_TRACES names no folder")
     def test_office(self):

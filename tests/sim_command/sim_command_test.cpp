@@ -103,7 +103,9 @@ TEST_CASE("sim: a run leaves a table, a summary, its seconds, a journal and a re
                                       "max_cycles_per_day",
                                       "vms_killed",
                                       "memory_shortages",
-                                      "memory_short_pct"};
+                                      "memory_short_pct",
+                                      "worst_stall_pct",
+                                      "swap_written_gib"};
   CHECK(runs[0].size() == keys.size());
   for (const std::string& key : keys)
     CHECK(runs[0].contains(key));

@@ -248,30 +248,15 @@ TEST_CASE("domain XML: thousands of devices: the lists stay short, and each kind
     CHECK(std::ranges::count(requirements.blockers, kind, &actors::ports::Blocker::kind) > 0);
 }
 
-TEST_CASE("domain XML: a balloon counts only if it frees memory on the host") {
-  using enum actors::ports::BalloonKind;
-  const auto balloon = [](const std::string& devices, const std::string& backing = "") {
+TEST_CASE("domain XML: memory that Linux cannot move to swap counts as pinned") {
+  const auto pins = [](const std::string& devices, const std::string& backing = "") {
     return requirements_of("<devices>" + devices + "</devices><memoryBacking>" + backing +
                            "</memoryBacking>")
-        .balloon;
+        .pins_memory;
   };
-  const std::string virtio = "<memballoon model='virtio'/>";
-  CHECK(balloon(virtio) == plain);
-  CHECK(balloon("<memballoon model='virtio-non-transitional' autodeflate='on'/>") == autodeflate);
-  CHECK(balloon("<memballoon model='none'/>") == none);
-  CHECK(balloon(virtio + "<hostdev type='pci'/>") == none);
-  CHECK(balloon(virtio, "<hugepages/>") == none);
-  CHECK(balloon(virtio, "<locked/>") == none);
-}
-
-TEST_CASE("domain XML: a definition keeps the size that a person has set, but not nemuri's") {
-  const auto with = [](actors::Kib current) {
-    return "<domain>\n  <memory unit='KiB'>1048576</memory>\n  <currentMemory unit='KiB'>" +
-           std::to_string(current.count) + "</currentMemory>\n</domain>";
-  };
-  const actors::Kib half{512 << 10};
-  CHECK(without_own_balloon(with(half)) == with(half));
-  CHECK(without_own_balloon(with(actors::ports::own_size(half))) == with(half * 2));
-  for (const char* broken : {"", "<domain/>", "\n  <currentMemory "})
-    CHECK(without_own_balloon(broken) == broken);
+  CHECK_FALSE(pins("<memballoon model='none'/><hostdev type='usb'/>"));
+  CHECK(pins("<hostdev type='pci'/>"));
+  CHECK(pins("<interface type='hostdev'/>"));
+  for (const char* backing : {"<hugepages/>", "<locked/>", "<source type='file'/>"})
+    CHECK_MESSAGE(pins("", backing), backing);
 }

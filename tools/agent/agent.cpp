@@ -59,7 +59,7 @@ Agent::Agent(reactor::Loop& loop, AgentSettings settings, const drivers::redis::
       outbox_([this](const Words& words, drivers::redis::ReplyDone done) {
         redis_.command(words, std::move(done));
       }),
-      sampling_(loop, settings_, domains_, balloons_,
+      sampling_(loop, settings_, domains_, memory_,
                 [this](HostSample sample) { have_sample(std::move(sample)); }),
       redis_(loop, endpoint, {[this] { connected(); }, [this](const auto&) { outbox_.down(); }}),
       commands_(loop, redis_, keys_.commands(settings_.host),
@@ -148,6 +148,7 @@ actors::ports::HostFacts Agent::facts() const {
   facts.machine = machine_;
   facts.services = services_;
   facts.memory_layout = layout_;
+  facts.swap = memory_.reclaim().space();
   if (!lost_mounts_.empty()) facts.lost_mounts = lost_mounts_;
   if (auto mounts = lockless_mounts(settings_); !mounts.empty())
     facts.lockless_mounts = std::move(mounts);
@@ -176,7 +177,12 @@ void Agent::have_sample(HostSample sample) {
   sample.boot = info_.boot;
   sample.revision = info_.revision;
   dirty_meters_.complete(sample);
-  if (sample.seq % actors::ports::kInfoEvery == 0) outbox_.put_info(write_info(keys_, info_));
+  if (sample.seq % actors::ports::kInfoEvery == 0) {
+    if (info_.facts && info_.facts->swap != memory_.reclaim().space())
+      renew_info();
+    else
+      outbox_.put_info(write_info(keys_, info_));
+  }
   outbox_.put_sample(write_sample(keys_, sample));
   huge_pages_.take(domains_.domains());
   look_at_inventory_if_due();
@@ -243,7 +249,7 @@ void Agent::follow(const ReceivedCommand& heard) {
       end_autostart(settings_.state_dir, *heard.command.vm);
       return look_at_inventory();
     case CommandKind::judge_start: return;  // the hook reads it
-    case CommandKind::plan_memory: return balloons_.follow(*heard.command.memory);
+    case CommandKind::plan_memory: return memory_.follow(*heard.command.memory);
     case CommandKind::identify: break;
   }
   if (watch_.known()) renew_info();
@@ -431,7 +437,7 @@ void Agent::notice_foreign_sleep() {
 void Agent::end(std::function<void()> ended) {
   ending_ = true;
   sampling_.stop();
-  balloons_.hand_back();
+  memory_.pauses().warn_of_paused();
   power(actors::agent::Terminating{});
   if (watch_.known() && info_.state == AgentState::up) {
     info_.state = AgentState::stopped;
@@ -439,7 +445,7 @@ void Agent::end(std::function<void()> ended) {
   }
   const auto limit = loop_.now() + settings_.exit_limit;
   const auto look = [this, limit, ended = std::move(ended)](const auto& again) -> void {
-    if ((outbox_.empty() && balloons_.is_idle()) || loop_.now() >= limit) return ended();
+    if ((outbox_.empty() && memory_.pauses().is_idle()) || loop_.now() >= limit) return ended();
     loop_.after(kLookAtEnd, [again] { again(again); });
   };
   look(look);

@@ -13,13 +13,13 @@
 #include "drivers/redis/keys.h"
 #include "tools/agent/access_watch.h"
 #include "tools/agent/agent_settings.h"
-#include "tools/agent/balloons.h"
 #include "tools/agent/command_receiver.h"
 #include "tools/agent/controllers.h"
 #include "tools/agent/dirty_meters.h"
 #include "tools/agent/huge_pages.h"
 #include "tools/agent/inventory.h"
 #include "tools/agent/local_libvirt.h"
+#include "tools/agent/memory_manager.h"
 #include "tools/agent/mount_watch.h"
 #include "tools/agent/outbox.h"
 #include "tools/agent/port_check.h"
@@ -97,7 +97,7 @@ class Agent {
   actors::agent::SuspendMachine suspend_;
   LocalLibvirt libvirt_;
   DomainWatch domains_;
-  Balloons balloons_{loop_, settings_, libvirt_, [this](const auto& vm) { domains_.touch(vm); }};
+  MemoryManager memory_{loop_, settings_, libvirt_};
   DirtyMeters dirty_meters_{loop_, libvirt_};
   std::optional<actors::ports::MemoryLayout> layout_;  ///< as last reported
   HugePages huge_pages_{loop_, settings_};

@@ -52,6 +52,8 @@ struct AgentSettings {
   std::string nfs_exports = "/var/lib/nfs/etab";
   std::string terminals = "/dev/pts";
   std::string pid_folder = "/run/libvirt/qemu";  ///< has a file NAME.pid for each domain
+
+  std::string cgroup_root() const { return sys + "/fs/cgroup"; }
 };
 
 }  // namespace tools::agent

@@ -6,7 +6,6 @@
 #include <string>
 #include <vector>
 
-#include "actors/agent/memory_manager.h"
 #include "actors/ports/facts.h"
 
 namespace tools::agent {
@@ -25,6 +24,7 @@ struct ProcessCounters {
   std::int64_t cpu_us = 0;
   std::int64_t wait_us = 0;  ///< how long its vCPUs were ready, but had no core
   actors::Kib resident{};
+  std::int64_t pid = 0;
 };
 
 /// One active domain. Only `process` is read each second.
@@ -32,8 +32,8 @@ struct DomainCounters {
   actors::VmId vm;
   std::string name;
   std::int32_t vcpus = 0;
-  bool has_migrated = false;  ///< it runs here after a migration, and has all its memory
-  actors::agent::GuestReading guest{};
+  bool has_migrated = false;      ///< it runs here after a migration, and has all its memory
+  actors::Kib size{}, current{};  ///< its memory: the maximum, and without a balloon
   std::optional<ProcessCounters> process{};  ///< none: it was not found
   actors::ports::Io io{};
   bool runs = false;  ///< it is not paused

@@ -4,7 +4,6 @@
 
 #include "drivers/libvirt_objects.h"
 #include "drivers/xml/domain_xml.h"
-#include "tools/agent/balloons.h"
 
 namespace tools::agent {
 
@@ -55,6 +54,7 @@ void DirtyMeters::complete(actors::ports::HostSample& sample) {
   for (actors::ports::VmSample& vm : sample.vms) {
     DirtyMeter& meter = meters_[vm.vm] = before[vm.vm];
     vm.writes = meter.writes();
+    if (vm.guest.swapped > vm.use.memory / 64) continue;  // QEMU would read pages from swap
     const DirtyMeter::Action action = meter.step(loop_.now(), vm.use.cpu);
     if (action == DirtyMeter::Action::none) continue;
     const bool reads = action == DirtyMeter::Action::read;

@@ -78,14 +78,12 @@ void DomainWatch::listed(const reactor::Result<DomainList>& found) {
   events_.back();
 }
 
-// A known domain keeps its balloon, which must be from the same answer as its guest's report.
 void DomainWatch::take(DomainList found) {
   has_listed_ = true;
   std::map<actors::VmId, Watched> before = std::exchange(watched_, {});
   for (DomainCounters& domain : found) {
     const DomainCounters* known = find(domain.vm);
-    if (known != nullptr && known->name == domain.name && known->guest.size == domain.guest.size) {
-      domain.guest = known->guest;
+    if (known != nullptr && known->name == domain.name && known->size == domain.size) {
       domain.process = known->process;
       watched_.insert(before.extract(domain.vm));
     } else {
@@ -96,39 +94,23 @@ void DomainWatch::take(DomainList found) {
   domains_ = std::move(found);
 }
 
-void DomainWatch::read(bool is_urgent, const std::function<void()>& done) {
+void DomainWatch::read() {
   const reactor::Duration t = boottime();
   std::vector<actors::VmId> due;
   for (DomainCounters& domain : domains_) {
     Watched& one = watched_.at(domain.vm);
     domain.process = one.process.read(domain.vcpus);
-    const ProcessCounters process = domain.process.value_or(ProcessCounters{});
-    if (one.poll.step(loop_.now(), process.cpu_us, domain.guest.size, is_urgent))
+    if (one.poll.step(loop_.now(), domain.process ? domain.process->cpu_us : 0))
       due.push_back(domain.vm);
-    domain.guest.resident = process.resident;
-    domain.guest.age = one.poll.age();
     domain.io = one.io.at(t);
   }
-  if (due.empty()) return done();
-  libvirt_.guests(std::move(due), kAnswerLimit, [this, done](const auto& answers) {
-    if (answers.ok())
-      for (const GuestFigures& figures : answers.value())
-        take(figures);
-    done();
+  if (due.empty()) return;
+  libvirt_.guests(std::move(due), kAnswerLimit, [this](const auto& answers) {
+    if (!answers.ok()) return;
+    for (const GuestFigures& figures : answers.value())
+      if (const auto one = watched_.find(figures.vm); one != watched_.end())
+        one->second.io.add(figures.io);
   });
-}
-
-void DomainWatch::take(const GuestFigures& figures) {
-  DomainCounters* domain = find(figures.vm);
-  if (domain == nullptr) return;
-  Watched& one = watched_.at(figures.vm);
-  actors::agent::GuestReading& guest = domain->guest;
-  guest.actual = figures.actual.value_or(guest.size);
-  guest.usable =
-      figures.usable ? std::optional{std::min(*figures.usable, guest.size)} : std::nullopt;
-  guest.age = figures.age;
-  one.poll.answered(loop_.now(), figures.usable ? std::optional{figures.age} : std::nullopt);
-  one.io.add(figures.io);
 }
 
 DomainCounters* DomainWatch::find(const actors::VmId& vm) {

@@ -30,12 +30,8 @@ class DomainWatch {
   const DomainList& domains() const { return domains_; }
   bool has_listed() const { return has_listed_; }
 
-  /// Call this each second. Reads the processes at once, and asks the guests that are due. Then it
-  /// calls `done`, perhaps from inside the call, and also if libvirt fails. `is_urgent`: see
-  /// GuestPoll::step().
-  void read(bool is_urgent, const std::function<void()>& done);
-  /// See GuestPoll::touch().
-  void touch(const actors::VmId& vm);
+  /// Call this each second. Reads the processes at once, and asks the guests that are due.
+  void read();
 
  private:
   struct Watched {
@@ -49,7 +45,7 @@ class DomainWatch {
   void list();
   void listed(const reactor::Result<DomainList>& found);
   void take(DomainList found);
-  void take(const GuestFigures& figures);
+  void touch(const actors::VmId& vm);
   DomainCounters* find(const actors::VmId& vm);
 
   reactor::Loop& loop_;

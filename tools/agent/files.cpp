@@ -31,6 +31,25 @@ std::optional<std::string> read_file(const std::string& path) {
   return text.ok() ? std::optional{std::move(text).value()} : std::nullopt;
 }
 
+std::string text_of(const std::string& path) {
+  return read_file(path).value_or("");
+}
+
+std::optional<std::int64_t> value_of(std::string_view text, std::string_view key) {
+  while (!text.empty()) {
+    std::string_view line = next_line(text);
+    if (next_word(line) == key) return actors::to_number(next_word(line));
+  }
+  return std::nullopt;
+}
+
+// The first line is "some avg10=0.00 avg60=0.00 avg300=0.00 total=0".
+std::int64_t stall_us_in(const std::string& path) {
+  const std::string pressure = text_of(path);
+  const std::string some = pressure.substr(0, pressure.find('\n'));
+  return actors::to_number(some.substr(some.rfind('=') + 1)).value_or(0);
+}
+
 std::string first_word(const std::string& path) {
   const auto text = read_file(path).value_or("");
   std::string_view rest{text};
@@ -57,7 +76,10 @@ Failure write_file(const std::string& path, std::string_view text) {
   const int error = errno;
   close(file);
   if (written == static_cast<ssize_t>(text.size())) return std::nullopt;
-  return "writing " + std::string{text} + " into " + path + ": " + std::strerror(error);
+  std::string failure =
+      "writing " + std::string{text} + " into " + path + ": " + std::strerror(error);
+  errno = error;
+  return failure;
 }
 
 std::string_view next_line(std::string_view& text) {

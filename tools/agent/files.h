@@ -14,6 +14,16 @@ namespace tools::agent {
 /// Returns the whole file. None: it cannot be read, or has more than 1 MiB.
 std::optional<std::string> read_file(const std::string& path);
 
+/// The same, but empty if it cannot be read.
+std::string text_of(const std::string& path);
+
+/// In a text with lines of the form "KEY NUMBER", the number after `key`.
+std::optional<std::int64_t> value_of(std::string_view text, std::string_view key);
+
+/// Reads a file of Linux's pressure stall information (PSI). Returns the time in which some task
+/// has waited. 0: the kernel does not measure that.
+std::int64_t stall_us_in(const std::string& path);
+
 /// Returns the first word of a file. Empty: it cannot be read, or has none.
 std::string first_word(const std::string& path);
 
@@ -31,7 +41,7 @@ std::string pki_file(const std::string& name);
 
 using Failure = std::optional<std::string>;  ///< an error message; none: success
 
-/// Writes the text with one write(), because files of /sys need that.
+/// Writes the text with one write(), because files of /sys need that. A failure also sets errno.
 Failure write_file(const std::string& path, std::string_view text);
 
 /// Removes the first line from `text` and returns it. Empty if there is none left.

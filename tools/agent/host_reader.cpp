@@ -10,6 +10,7 @@
 
 #include "actors/base/text.h"
 #include "tools/agent/files.h"
+#include "tools/agent/guest_cgroup.h"
 
 namespace tools::agent {
 
@@ -31,18 +32,6 @@ struct Names {
 constexpr Names kV1{"/memory.usage_in_bytes", "/memory.limit_in_bytes", "total_inactive_file"};
 constexpr Names kV2{"/memory.current", "/memory.max", "inactive_file"};
 
-std::optional<std::int64_t> value_of(std::string_view rest, std::string_view key) {
-  while (!rest.empty()) {
-    std::string_view line = next_line(rest);
-    if (next_word(line) == key) return actors::to_number(next_word(line));
-  }
-  return std::nullopt;
-}
-
-std::string text_of(const std::string& path) {
-  return read_file(path).value_or("");
-}
-
 void read_memory(const std::string& folder, const Names& names, CgroupUse& use) {
   const auto limit = read_number(folder + names.limit);
   if (limit && *limit < kNoLimit) use.memory_limit = actors::Kib{*limit / 1024};
@@ -57,11 +46,8 @@ reactor::Error unreadable(const std::string& path) {
           "reading " + path + ": not there, or not what was expected in it"};
 }
 
-// The first line of the pressure is "some avg10=0.00 avg60=0.00 avg300=0.00 total=0".
 void read_pressure(const std::string& proc, HostCounters& counters) {
-  const std::string pressure = text_of(proc + "/pressure/memory");
-  const std::string some = pressure.substr(0, pressure.find('\n'));
-  counters.memory_stall_us = actors::to_number(some.substr(some.rfind('=') + 1)).value_or(0);
+  counters.memory_stall_us = stall_us_in(proc + "/pressure/memory");
   counters.pages_swapped_out = value_of(text_of(proc + "/vmstat"), "pswpout").value_or(0);
 }
 
@@ -75,15 +61,6 @@ using CounterText = std::array<char, 1'024>;
 std::string_view read_again(const reactor::Fd& file, CounterText& into) {
   const ssize_t size = file.get() < 0 ? 0 : pread(file.get(), into.data(), into.size(), 0);
   return {into.data(), static_cast<std::size_t>(std::max<ssize_t>(size, 0))};
-}
-
-// libvirt puts QEMU's main thread into the cgroup `emulator`, below that of the domain.
-reactor::Fd open_domain_cgroup(const std::string& sys, std::string_view cgroups) {
-  constexpr std::string_view kUnified = "0::", kEmulator = "/emulator";
-  const std::string_view line = next_line(cgroups);
-  if (!line.starts_with(kUnified) || !line.ends_with(kEmulator)) return reactor::Fd{};
-  return open_counters(sys + "/fs/cgroup" + std::string{line.substr(kUnified.size())} +
-                       "/../cpu.stat");
 }
 
 // Returns the part of ZFS's cache (the ARC) that ZFS gives up when programs need memory. Linux does
@@ -166,6 +143,7 @@ std::optional<ProcessCounters> ProcessReader::read(std::int32_t vcpus) {
   auto out = process_counters(read_again(stat_, text), sysconf(_SC_CLK_TCK));
   if (!out || out->started != started_) out = find_process();
   if (!out) return out;
+  out->pid = pid_;
   if (std::ssize(vcpus_) != vcpus) find_threads(vcpus);
   out->cpu_us = value_of(read_again(cgroup_, text), "usage_usec").value_or(out->cpu_us);
   for (const reactor::Fd& thread : vcpus_) {
@@ -193,7 +171,8 @@ std::optional<ProcessCounters> ProcessReader::find_process() {
 // pauses between searches double. Once a vCPU exists, libvirt has put QEMU into its cgroup.
 void ProcessReader::find_threads(std::int32_t vcpus) {
   if (!std::has_single_bit(++searches_)) return;
-  cgroup_ = open_domain_cgroup(settings_.sys, text_of(folder() + "/cgroup"));
+  const auto cgroup = cgroup_of(settings_, pid_);
+  cgroup_ = cgroup ? open_counters(*cgroup + "/cpu.stat") : reactor::Fd{};
   const std::string threads = folder() + "/task/";
   vcpus_.clear();
   for (const std::string& thread : names_in(threads))

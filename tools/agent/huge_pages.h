@@ -9,22 +9,23 @@
 #include "reactor/thread_pool.h"
 #include "tools/agent/agent_settings.h"
 #include "tools/agent/counters.h"
+#include "tools/agent/process_pages.h"
 
 namespace tools::agent {
 
-/// Addresses in a process, from `begin` to before `end`.
-struct AddressRange {
-  std::uint64_t begin = 0, end = 0;
-  friend bool operator==(const AddressRange&, const AddressRange&) = default;
-};
-using AddressRanges = std::vector<AddressRange>;
+/// False if the operator has switched transparent huge pages off.
+bool allows_huge_pages(const std::string& sys);
+
+/// Makes one huge page of the 2 MiB at `address`. That reads pages from swap, and fills holes.
+/// False: errno says why not.
+bool join_pages(const ProcessPages& process, std::uint64_t address);
 
 /// The mappings that ask for huge pages, and have small ones. Blocks.
 AddressRanges split_mappings(const std::string& proc, std::int64_t pid);
 
 /// True if the 2 MiB at `address` have no hole, and the process has at least half of them for
-/// itself. `pagemap`: its open file /proc/PID/pagemap.
-bool is_resident(int pagemap, std::uint64_t address);
+/// itself.
+bool is_resident(const ProcessPages& process, std::uint64_t address);
 
 /// Joins the pages of each 2 MiB that is resident, so unused memory stays free. Blocks for about
 /// `time`, and returns what is left to do.
@@ -32,7 +33,7 @@ bool is_resident(int pagemap, std::uint64_t address);
 reactor::Result<AddressRanges> collapse(const std::string& proc, std::int64_t pid,
                                         AddressRanges ranges, reactor::Duration time);
 
-/// Works on one guest at a time, in steps. It leaves a guest alone while that has a balloon.
+/// Works on one guest at a time, in steps.
 class HugePages {
  public:
   HugePages(reactor::Loop& loop, const AgentSettings& settings);

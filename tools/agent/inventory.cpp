@@ -7,37 +7,15 @@
 #include <utility>
 
 #include "drivers/libvirt_objects.h"
-#include "tools/base/wall_clock.h"
 
 namespace tools::agent {
 
 namespace {
 
-std::optional<std::int64_t> number(const virDomainStatsRecord& record, const std::string& name) {
-  unsigned long long big = 0;
-  if (virTypedParamsGetULLong(record.params, record.nparams, name.c_str(), &big) == 1)
-    return static_cast<std::int64_t>(std::min<unsigned long long>(big, INT64_MAX));
-  unsigned int small = 0;
-  if (virTypedParamsGetUInt(record.params, record.nparams, name.c_str(), &small) == 1) return small;
-  return std::nullopt;
-}
-
 bool has_migrated(virDomainPtr domain) {
   int state = 0, reason = 0;
   return virDomainGetState(domain, &state, &reason, 0) == 0 && state == VIR_DOMAIN_RUNNING &&
          reason == VIR_DOMAIN_RUNNING_MIGRATED;
-}
-
-// QEMU stamps a report with the whole second, and repeats it until the next one comes.
-GuestFigures figures_of(const virDomainStatsRecord& record) {
-  GuestFigures out{.vm = drivers::id_of(record.dom), .io = read_vm_io(record)};
-  if (const auto actual = number(record, "balloon.current")) out.actual = {*actual};
-  const auto usable = number(record, "balloon.usable"),
-             at_s = number(record, "balloon.last-update");
-  if (!usable || at_s <= 0) return out;
-  out.usable = {*usable};
-  out.age = std::max<reactor::Duration>(wall_clock() - std::chrono::seconds{*at_s}, {});
-  return out;
 }
 
 }  // namespace
@@ -57,7 +35,8 @@ reactor::Result<DomainList> read_domains(virConnectPtr connection) {
                       .name = virDomainGetName(domain.get()),
                       .vcpus = info.nrVirtCpu,
                       .has_migrated = has_migrated(domain.get()),
-                      .guest = {vm, kib(info.maxMem), kib(info.memory)},
+                      .size = kib(info.maxMem),
+                      .current = kib(info.memory),
                       .runs = info.state == VIR_DOMAIN_RUNNING});
   }
   std::ranges::sort(list, {}, &DomainCounters::vm);
@@ -69,20 +48,19 @@ reactor::Result<DomainList> read_domains(virConnectPtr connection) {
 reactor::Result<GuestFigures> read_guest(virDomainPtr domain) {
   std::array<virDomainPtr, 2> list{domain, nullptr};
   virDomainStatsRecordPtr* records = nullptr;
-  const int count =
-      virDomainListGetStats(list.data(), VIR_DOMAIN_STATS_BALLOON | VIR_DOMAIN_STATS_INTERFACE,
-                            &records, VIR_CONNECT_GET_ALL_DOMAINS_STATS_NOWAIT);
+  const int count = virDomainListGetStats(list.data(), VIR_DOMAIN_STATS_INTERFACE, &records,
+                                          VIR_CONNECT_GET_ALL_DOMAINS_STATS_NOWAIT);
   const std::unique_ptr<virDomainStatsRecordPtr, void (*)(virDomainStatsRecordPtr*)> owned{
       records, virDomainStatsRecordListFree};
   if (count != 1) return reactor::Error{reactor::Errc::refused, virGetLastErrorMessage()};
-  return figures_of(**records);
+  return GuestFigures{drivers::id_of(domain), read_vm_io(**records)};
 }
 
 bool InventoryWatch::due(reactor::Instant now, const DomainList& domains) {
   now_ = now;
   std::vector<Mark> seen;
   for (const DomainCounters& domain : domains)
-    seen.emplace_back(domain.vm, domain.name, domain.vcpus, domain.guest.size);
+    seen.emplace_back(domain.vm, domain.name, domain.vcpus, domain.size);
   const bool may_be_complete_now = !is_complete_ && has_changed_;
   const bool is_due = asked_ || may_be_complete_now || seen != put_ ||
                       now >= put_at_ + every_ * (has_changed_ ? 1 : stretch());

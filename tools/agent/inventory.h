@@ -23,8 +23,6 @@ reactor::Result<DomainList> read_domains(virConnectPtr connection);
 /// What only the QEMU of a domain knows.
 struct GuestFigures {
   actors::VmId vm;
-  std::optional<actors::Kib> actual{}, usable{};  ///< as in GuestReading
-  reactor::Duration age{};                        ///< of `usable`
   IoCounters io{};
 };
 /// Blocks for as long as the domain's QEMU hangs (libvirt.md §3). Errors: refused.

@@ -10,7 +10,6 @@
 #include "drivers/libvirt_objects.h"
 #include "drivers/xml/capabilities_xml.h"
 #include "tools/agent/autostart.h"
-#include "tools/agent/balloons.h"
 #include "tools/agent/inspection.h"
 #include "tools/agent/processes.h"
 
@@ -254,14 +253,30 @@ void LocalLibvirt::probe(const Probe& probe, const Done<ProbeResult>& done) {
   loop_.post([done] { done(Error{Errc::busy, "too many probes are waiting"}); });
 }
 
-void LocalLibvirt::change_memory(const actors::agent::MemoryAction& action,
-                                 const Done<reactor::Unit>& done) {
-  const auto change = [action, host = host_](virDomainPtr domain) {
-    return agent::change_memory(domain, action, host);
+// During most jobs, a change would wait for 30 s and then fail. libvirt allows a client only five
+// open calls.
+bool allows_changes(virDomainPtr domain) {
+  virDomainControlInfo control{};
+  if (virDomainGetControlInfo(domain, &control, 0) < 0 || control.state == VIR_DOMAIN_CONTROL_OK)
+    return true;
+  constexpr unsigned long long kMonitorHangsMs = 1'000;
+  if (control.state != VIR_DOMAIN_CONTROL_JOB && control.stateTime > kMonitorHangsMs) return false;
+  virTypedParameterPtr figures = nullptr;
+  int type = 0, count = 0, operation = 0;
+  if (virDomainGetJobStats(domain, &type, &figures, &count, 0) < 0) return false;
+  virTypedParamsGetInt(figures, count, VIR_DOMAIN_JOB_OPERATION, &operation);
+  virTypedParamsFree(figures, count);
+  return type == VIR_DOMAIN_JOB_NONE || operation == VIR_DOMAIN_JOB_OPERATION_BACKUP;
+}
+
+void LocalLibvirt::change(const actors::VmId& vm, std::function<int(virDomainPtr)> act,
+                          const Done<reactor::Unit>& done) {
+  const auto change = [act = std::move(act)](virDomainPtr domain) -> Result<reactor::Unit> {
+    if (!allows_changes(domain)) return Error{Errc::refused, "it has a job"};
+    if (act(domain) == 0) return reactor::Unit{};
+    return Error{Errc::refused, virGetLastErrorMessage()};
   };
-  const auto call = [this, vm = action.vm, change] {
-    return change_calls_.run<reactor::Unit>(vm, change);
-  };
+  const auto call = [this, vm, change] { return change_calls_.run<reactor::Unit>(vm, change); };
   if (changes_.submit(call, done)) return;
   loop_.post([done] { done(Error{Errc::busy, "too many changes are waiting"}); });
 }

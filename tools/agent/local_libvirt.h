@@ -34,6 +34,9 @@ struct Inventory {
   bool is_complete = true;
 };
 
+/// False: the domain has a job, or its QEMU hangs. Blocks.
+bool allows_changes(virDomainPtr domain);
+
 class LocalLibvirt {
  public:
   template <class T>
@@ -74,10 +77,12 @@ class LocalLibvirt {
   /// hangs, `done` waits for it.
   void probe(const actors::ports::Probe& probe, const Done<actors::ports::ProbeResult>& done);
 
-  /// See balloons.h. If libvirt hangs, `done` waits for it. If only the VM does, it gets `busy`.
-  void change_memory(const actors::agent::MemoryAction& action, const Done<reactor::Unit>& done);
+  /// Changes a running domain by `act`, which returns libvirt's result. If libvirt hangs, `done`
+  /// waits for it. If only the VM does, it gets `busy`. Errors: also refused.
+  void change(const actors::VmId& vm, std::function<int(virDomainPtr)> act,
+              const Done<reactor::Unit>& done);
 
-  /// Runs a step of a measurement on a thread, with the same limits as change_memory().
+  /// Runs a step of a measurement on a thread, with the same limits as change().
   void measure(const actors::VmId& vm,
                std::function<reactor::Result<actors::Kib>(virDomainPtr)> step,
                const Done<actors::Kib>& done);

@@ -88,11 +88,11 @@ std::optional<HostSample> Sampler::take(Reading reading) {
 // ---- each second
 
 Sampling::Sampling(reactor::Loop& loop, const AgentSettings& settings, DomainWatch& domains,
-                   Balloons& balloons, Receiver receiver)
+                   MemoryManager& memory, Receiver receiver)
     : loop_(loop),
       settings_(settings),
       domains_(domains),
-      balloons_(balloons),
+      memory_(memory),
       receiver_(std::move(receiver)) {}
 
 void Sampling::start() {
@@ -124,14 +124,15 @@ void Sampling::read() {
     drivers::log::error("no samples: {}", host.error().detail);
   if (!host.ok()) return;
   const Span t = boottime();
-  domains_.read(balloons_.is_active(), [this, run = run_, counters = host.value()] {
-    if (run == run_ && domains_.has_listed()) balloons_.take(counters, domains_.domains());
-  });
-  auto sample = sampler_.take({t, wall_clock(), host.value(), domains_.domains()});
+  domains_.read();
+  if (domains_.has_listed()) memory_.take(host.value(), domains_.domains());
+  HostCounters counters = host.value();
+  if (memory_.reclaim().has_swap()) counters.pages_swapped_out = 0;  // that is normal here
+  auto sample = sampler_.take({t, wall_clock(), counters, domains_.domains()});
   if (!sample) return;
   if (sample->seq % kIoEvery == 1) host_io_.add(read_host_io(settings_.sys));
   sample->use.io = host_io_.at(t);
-  balloons_.complete(*sample);
+  memory_.complete(*sample);
   receiver_(std::move(*sample));
 }
 

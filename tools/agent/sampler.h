@@ -4,8 +4,8 @@
 #include <functional>
 #include <optional>
 
-#include "tools/agent/balloons.h"
 #include "tools/agent/domain_watch.h"
+#include "tools/agent/memory_manager.h"
 
 namespace tools::agent {
 
@@ -48,7 +48,7 @@ class Sampling {
   using Receiver = std::function<void(actors::ports::HostSample)>;
 
   Sampling(reactor::Loop& loop, const AgentSettings& settings, DomainWatch& domains,
-           Balloons& balloons, Receiver receiver);
+           MemoryManager& memory, Receiver receiver);
 
   void start();  ///< the first sample comes after one interval
   void stop();   ///< nothing is reported after this
@@ -60,7 +60,7 @@ class Sampling {
   reactor::Loop& loop_;
   const AgentSettings& settings_;
   DomainWatch& domains_;
-  Balloons& balloons_;
+  MemoryManager& memory_;
   const Receiver receiver_;
   Sampler sampler_;
   IoRate host_io_;

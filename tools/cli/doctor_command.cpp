@@ -69,11 +69,12 @@ void add_advice_on_cpus(const Loaded& config, const std::vector<Row>& rows, bool
     pool.advice.push_back(*std::move(advice));
 }
 
-// Only a guest's reports show whether it has a driver, so this needs the controller.
-void add_advice_on_memory(const Loaded& config, std::vector<std::string>& out) {
-  if (!config.settings.reclaim && !config.settings.dry_run) return;
+void add_advice_on_memory(const Loaded& config, PoolSeen& pool) {
+  if (!config.settings.reclaim) return;
+  std::vector<std::string>& out = pool.advice;
+  std::ranges::move(advice_on_swap(pool), std::back_inserter(out));
   const auto status = ask(config.drivers.tail_socket(), api::GetStatus{});
-  if (!status.ok() || !may_reclaim(config.settings)) return;
+  if (!status.ok()) return;
   std::map<std::string, std::string> names;
   for (const api::VmStatus& vm : status.value().vms)
     if (vm.why_not_reclaimed) names[*vm.why_not_reclaimed] += ' ' + actors::as_name(vm.name);
@@ -254,7 +255,7 @@ PoolSeen look(const Loaded& config, const doctor::Subjects& subjects, reactor::D
   std::ranges::move(advice_on_idle_power(out), std::back_inserter(out.advice));
   add_advice_on_failover(config, out.advice);
   add_advice_on_alerts(config, out.advice);
-  add_advice_on_memory(config, out.advice);
+  add_advice_on_memory(config, out);
   if (config.settings.manager) add_advice_on_cloud(config, out);
   for (std::size_t i = 0; i < out.hosts.size(); ++i)
     if (const auto& info = out.hosts[i].info; info && info->facts)

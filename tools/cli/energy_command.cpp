@@ -92,6 +92,10 @@ void print_dry_run(const daemon::DryRunReport& savings, const drivers::EnergySet
     if (!other->donors.empty()) fmt::print("\nThese VMs can give most memory:\n");
     for (const std::string& vm : other->donors)
       fmt::print("  {}\n", actors::clean(vm));
+    fmt::print(
+        "With reclaim, each host is assumed to have swap, and a guest that is not measured to use "
+        "half of its memory.\nGuests are measured while `memory.reclaim` is true and their host "
+        "has swap; see `nemuri doctor`.\n");
   }
   const auto& limits = savings.limits;
   if (!limits.empty()) fmt::print("\nWhat prevents more, and for how much of the time:\n");
@@ -117,6 +121,16 @@ void print_hosts(const std::map<std::string, Joules>& hosts) {
                share(joules.metered_ms, joules.covered_ms));
 }
 
+void print_swap_writes(const std::map<std::string, Joules>& hosts) {
+  constexpr double kKibOfGib = 1 << 20;
+  std::string rows;
+  for (const auto& [host, joules] : hosts)
+    if (joules.swap_written_kib > 0)
+      rows += fmt::format("{:<20}{:>10.1f} GiB\n", actors::clean(host),
+                          static_cast<double>(joules.swap_written_kib) / kKibOfGib);
+  if (!rows.empty()) fmt::print("\nWritten to swap, for memory.reclaim:\n{}\n", rows);
+}
+
 // Prints the energy that each VM added to its hosts' idle power, the largest first.
 void print_vms(const std::map<std::string, Joules>& vms, const drivers::EnergySettings& settings) {
   std::vector<std::pair<std::int64_t, std::string>> max;
@@ -137,6 +151,7 @@ EnergyUse use_of(const Joules& joules) {
                 joules.metered_ms / 1'000};
   for (std::size_t i = 0; i < actors::kCauses; ++i)
     out.causes_j.emplace(names(actors::Cause{})[i], joules.used[i]);
+  out.swap_written_kib = joules.swap_written_kib;
   return out;
 }
 
@@ -168,6 +183,7 @@ void print_table(const std::string& by, const Use& use, const Use& vms,
   if (by == "host") print_hosts(use.hosts);
   if (by == "vm") print_vms(vms.hosts, settings);
   if (by == "cause") print_causes(use.pool, settings);
+  if (by == "pool" || by == "host") print_swap_writes(use.hosts);
   const std::int64_t metered = share(use.pool.metered_ms, use.pool.covered_ms);
   fmt::print(
       "Recorded: {} for each host. Of this time, watt meters measured {} %, and {} % is "

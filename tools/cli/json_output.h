@@ -33,9 +33,11 @@ struct EnergyUse {
   std::int64_t covered_s = 0;    ///< time that was counted, summed over hosts
   std::int64_t metered_s = 0;    ///< the part of it that watt meters have measured
   std::map<std::string, std::int64_t> causes_j{};  ///< as with `--by cause`
+  std::int64_t swap_written_kib = 0;               ///< by hosts that have swap for `memory.reclaim`
   static void fields(auto& archive, auto& self) {
     archive("used_j", self.used_j)("all_awake_j", self.all_awake_j)("ideal_j", self.ideal_j);
     archive("covered_s", self.covered_s)("metered_s", self.metered_s)("causes_j", self.causes_j);
+    archive("swap_written_kib", self.swap_written_kib);
   }
 };
 

@@ -52,7 +52,7 @@ std::string memory_column(const api::HostStatus& host) {
 
 std::string memory_column(const api::VmStatus& vm) {
   const std::string given =
-      vm.balloon ? std::to_string((vm.max_memory - *vm.balloon).count / 1024) + '/' : "";
+      vm.swapped ? std::to_string((vm.max_memory - *vm.swapped).count / 1024) + '/' : "";
   return fmt::format("{}{} MiB", given, vm.max_memory.count / 1024);
 }
 

@@ -66,7 +66,9 @@ report::Figures figures_of(const RunSummary& row) {
           {"max_cycles_per_day", row.max_cycles_per_day},
           {"vms_killed", row.vms_killed},
           {"memory_shortages", row.memory_shortages},
-          {"memory_short_pct", row.memory_short_pct}};
+          {"memory_short_pct", row.memory_short_pct},
+          {"worst_stall_pct", row.worst_stall_pct},
+          {"swap_written_gib", row.swap_written_gib}};
 }
 
 std::string summary_json(const std::vector<RunSummary>& rows) {

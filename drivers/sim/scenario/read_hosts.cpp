@@ -47,6 +47,7 @@ void read_host(Reading& in, const YAML::Node& node, const std::string& label) {
                             {"cores", Number{&host.cores, Measure::count, 1, kMaxCores}},
                             {"capacity_cores", Number{&capacity, Measure::count, 1, kMaxCores}},
                             {"memory", Number{&host.memory, Measure::kibibytes, 1, kMaxKib}},
+                            {"swap", Number{&host.swap, Measure::kibibytes, 0, kMaxKib}},
                             {"huge_pages", Number{&huge_pages, Measure::kibibytes, 0, kMaxKib}},
                             {"numa_nodes", Number{&nodes, Measure::count, 1, kMaxNumaNodes}},
                             {"cpu_generation", Number{&host.cpu_generation, Measure::count, 1, 99}},

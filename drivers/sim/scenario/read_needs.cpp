@@ -1,6 +1,7 @@
 #include <algorithm>
 
 #include "drivers/sim/scenario/reading.h"
+#include "reactor/random.h"
 
 namespace drivers::sim {
 
@@ -36,13 +37,16 @@ std::vector<NeedStep> needs_of(const Reading& in, const TraceRow& cpu, const VmM
   const auto row = std::ranges::find(in.activity, cpu.name, &TraceRow::name);
   if (row == in.activity.end()) return {};
   const Duration every = std::get<LoadTrace>(vm.load).every;
+  const std::int64_t base_pct =
+      reactor::Random{static_cast<std::uint64_t>(in.out.seed)}
+          .branch(static_cast<std::uint64_t>(row - in.activity.begin()))
+          .between(in.base_need_pct, std::max(in.base_need_pct, in.base_need_to_pct));
   const auto first = row->per_mille.begin();
   std::vector<NeedStep> out;
   for (std::int64_t i = 0; i < std::ssize(row->per_mille); ++i) {
     const std::int64_t active = *std::max_element(
         first + std::max<std::int64_t>(i - std::chrono::hours{1} / every, 0), first + i + 1);
-    const actors::Kib need =
-        vm.memory * std::min(in.base_need_pct * 10 + active, kMaxPerMille) / 1'000;
+    const actors::Kib need = vm.memory * std::min(base_pct * 10 + active, kMaxPerMille) / 1'000;
     if (out.empty() || out.back().need != need) out.push_back({every * i, need});
   }
   return out;

@@ -29,7 +29,8 @@ void read_conf(Reading& in, const YAML::Node& node, const char* prefix = "conf."
   config::Loaded conf{in.out.settings, {}};
   in.reader.map(node, {config::settings_table(conf), prefix, "", {"rules"}});
   in.out.settings = conf.settings;
-  // Scenarios from papers count a VM with its size only. Balloons must also pay for each QEMU.
+  // Scenarios from papers count a VM with its size only. `memory.reclaim` must also count each
+  // QEMU.
   if (conf.settings.reclaim) in.out.settings.vm_overhead = actors::ports::kQemuOverhead;
 }
 
@@ -59,6 +60,7 @@ void read_top(Reading& in, const YAML::Node& root) {
                     {"length", time(in.out.length)},
                     {"memory_format", config::choice_of(format)},
                     {"base_need", Number{&in.base_need_pct, Measure::percent, 1, 100}},
+                    {"base_need_to", Number{&in.base_need_to_pct, Measure::percent, 1, 100}},
                     {"baseline", config::choice_of(in.out.baseline)}};
   in.reader.map(root, {table,
                        "",

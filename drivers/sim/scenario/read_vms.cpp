@@ -83,7 +83,7 @@ void add_all(Reading& in, const YAML::Node& node, const std::string& label, cons
     vm.on = vms.on[static_cast<std::size_t>(n) % vms.on.size()];
     give_load(vms.load, static_cast<std::size_t>(n), vm);
     vm.binding = binding_of(vms, vm.memory);
-    if (vms.has_huge_pages) vm.balloon = BalloonModel::none;
+    vm.pins_memory = vms.has_huge_pages;
     if (const auto& rows = vms.load.rows;
         !rows.empty() && vm.needs.empty() && !in.activity.empty()) {
       const TraceRow& row = *rows[static_cast<std::size_t>(n) % rows.size()];
@@ -143,7 +143,7 @@ void read_vm(Reading& in, const YAML::Node& node, const std::string& label) {
       {"resident", Number{&vm.resident_pct, Measure::percent, 1, 100}},
       {"working_set", Number{&vm.working_set_pct, Measure::percent, 1, 100}},
       {"fill_mb_s", Number{&fill_mb_s, Measure::count, 1, kMaxMegabytes}},
-      {"balloon", config::choice_of(vm.balloon)},
+      {"churn", Number{&vm.churn_pct, Measure::percent, 0, 1'000}},
       {"cpu", config::choice_of(vm.cpu)},
       {"huge_pages", config::Flag{&vms.has_huge_pages}},
       {"numa_node", Number{&vms.numa_node, Measure::count, 0, kMaxNumaNodes - 1}},

@@ -26,6 +26,7 @@ struct Reading {
   std::map<std::pair<std::string, TraceFormat>, Trace> traces;  ///< cache of parsed files
   Trace activity;  ///< of the memory of the VMs with a trace; may be empty
   std::int64_t base_need_pct = 25;
+  std::int64_t base_need_to_pct = 0;  ///< if above that, each VM draws its own base between them
 };
 
 inline constexpr std::int64_t kMegabyte = 1'000'000;

@@ -13,6 +13,7 @@ hosts:
     cpu_generation: 1
     cores: 24
     memory: 128GiB
+    swap: 128GiB
     watts: &old_watts
       points: [97W, 140W, 157W, 174W, 191W, 204W, 217W, 234W, 259W, 290W, 329W]
       off: 10W
@@ -24,6 +25,7 @@ hosts:
     cpu_generation: 1
     cores: 24
     memory: 128GiB
+    swap: 128GiB
     watts: *old_watts
     s3: false
     suspend_takes: *shutdown
@@ -33,6 +35,7 @@ hosts:
     cpu_generation: 2
     cores: 32
     memory: 256GiB
+    swap: 256GiB
     watts:
       points: [107W, 150W, 166W, 180W, 193W, 212W, 241W, 261W, 281W, 300W, 318W]
       off: 10W

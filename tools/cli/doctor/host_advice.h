@@ -16,6 +16,9 @@ std::vector<std::string> advice_on_idle_power(const PoolSeen& pool);
 /// The shared mounts on which QEMU's locks do not protect a disk from another host.
 std::vector<std::string> advice_on_locks(const PoolSeen& pool);
 
+/// What hosts lack for `memory.reclaim`.
+std::vector<std::string> advice_on_swap(const PoolSeen& pool);
+
 /// The VMs that are missing from the table, because libvirt did not give their definitions.
 std::vector<std::string> advice_on_unread_vms(const PoolSeen& pool);
 

@@ -320,34 +320,47 @@ std::vector<VmModel> vms(const Random& random, const std::vector<HostModel>& hos
   return out;
 }
 
-void draw_guest(Random random, bool obeys, VmModel& vm) {
-  using enum BalloonModel;
-  constexpr std::array kKinds{plain,   plain,       plain,       plain, none,
-                              ignores, autodeflate, autodeflate, lies};
-  vm.balloon = kKinds.at(static_cast<std::size_t>(random.between(0, obeys ? 5 : 8)));
-  vm.had_balloon =
-      vm.balloon != none && vm.balloon != ignores;  // a seed is too short to learn a need
+void draw_guest(Random random, VmModel& vm) {
+  vm.pins_memory = random.chance(100);
+  vm.churn_pct = random.between(0, 200);
   vm.fill_bytes_s = random.between(1, 200) * kMegabyte;
   for (Duration at{0}; at < kCalm; at += random.waiting(Duration{90'000}) + Duration{1})
-    vm.needs.push_back({at, vm.memory * random.between(10, at > Duration{} ? 95 : 30) / 100,
-                        !obeys && random.chance(100)});
+    vm.needs.push_back(
+        {at, vm.memory * random.between(10, at > Duration{} ? 95 : 30) / 100, random.chance(100)});
 }
 
-// Hosts become so small that their VMs just fit. In half of these seeds only nemuri places VMs, and
-// no guest takes memory without asking. Then no VM may be killed.
-void use_balloons(Random random, Scenario& out) {
+void grow_at_once(Duration at, std::vector<VmModel>& vms) {
+  for (VmModel& vm : vms) {
+    std::erase_if(vm.needs, [&](const NeedStep& step) { return step.at >= at; });
+    vm.needs.push_back({at, vm.memory});
+  }
+}
+
+// Hosts become so small that their VMs just fit, or fit only with swap. In half of these seeds only
+// nemuri places VMs. Then no VM may be killed.
+void use_swap(Random random, bool has_faults, Scenario& out) {
   out.settings.vm_overhead = actors::ports::kQemuOverhead;
+  out.settings.cold_after = ms(random, 10'000, 40'000);  // a seed is short
   out.oom_killer = random.chance(500);
   if (out.oom_killer) out.deeds.clear();
   if (out.oom_killer) out.recover_until = {};
   std::map<actors::HostId, actors::Kib> used;
   for (VmModel& vm : out.vms) {
-    draw_guest(random.branch(static_cast<std::uint64_t>(&vm - out.vms.data())), out.oom_killer, vm);
+    draw_guest(random.branch(static_cast<std::uint64_t>(&vm - out.vms.data())), vm);
     used[vm.on] += vm.memory + out.settings.vm_overhead;
   }
-  for (HostModel& host : out.hosts)
-    host.memory = std::max(used[host.plan.name], {3 << 20}) * random.between(110, 130) / 100 +
-                  out.settings.memory_reserve;
+  if (random.chance(300)) grow_at_once(ms(random, 1, kCalm.count()), out.vms);
+  for (HostModel& host : out.hosts) {
+    const actors::Kib vms = std::max(used[host.plan.name], {3 << 20});
+    const bool has_swap = random.chance(850);
+    host.memory =
+        vms * random.between(has_swap ? 80 : 110, 130) / 100 + out.settings.memory_reserve;
+    if (has_swap) host.swap = vms * random.between(30, 100) / 100;
+    for (const FaultKind kind : {FaultKind::swap_slow, FaultKind::swap_full})
+      if (const Duration at = ms(random, 0, kCalm.count() - 1); random.chance(200) && has_faults)
+        out.faults.push_back(
+            {kind, host.plan.name, at, std::min(at + ms(random, 5'000, 120'000), kCalm)});
+  }
 }
 
 }  // namespace
@@ -379,7 +392,7 @@ Scenario chaos_scenario(ChaosSeed seed) {
     fail_host_for_long(random.branch(16), out);
   else if (hosts_fail)
     fail_hosts(random.branch(16), out);
-  if (out.settings.reclaim) use_balloons(random.branch(11), out);
+  if (out.settings.reclaim) use_swap(random.branch(11), seed.rate > 0, out);
   if (seed.seed % 13 == 10 && seed.rate > 0) upgrade_qemu(random.branch(13), out);
   if (seed.seed % 8 == 7) mark_for_autostart(out);
   if (seed.seed % 16 == 15 && seed.rate > 0) cut_power(random.branch(10), out);

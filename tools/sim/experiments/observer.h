@@ -72,9 +72,11 @@ struct RunSummary {
   std::int64_t useless_wakes = 0;       ///< the host went to sleep again without any VM
   std::int64_t max_cycles_per_day = 0;  ///< the most sleeps of one host within 24 hours
   std::int64_t vms_killed = 0;          ///< by hosts that ran out of memory
-  std::int64_t memory_shortages = 0;    ///< how often a guest had less than it needed
+  std::int64_t memory_shortages = 0;    ///< how often a guest waited for over a second
   /// The share of all guests' time in which they lacked memory, or were paused for it.
   std::optional<double> memory_short_pct;
+  std::optional<double> worst_stall_pct;  ///< the same for swap, of the worst VM in its worst hour
+  std::int64_t swap_written_gib = 0;      ///< by all hosts
 };
 
 }  // namespace experiments

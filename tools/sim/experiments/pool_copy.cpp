@@ -59,6 +59,7 @@ drivers::sim::HostModel host_model(const actors::Pool& real, const actors::Host&
   out.cores = (mcores + 999) / 1'000;
   out.memory = plausible(host.actor.info()->memory.count - real.beyond_reserve(host).count);
   out.layout = host.memory_layout();
+  out.swap = std::min(host.swap_size(), out.memory * 2);
   set_own_use(out, own_use_of(real, host));
   out.power = host.watts().model();
   out.s3 = !profile.powers_off();
@@ -96,6 +97,16 @@ std::optional<actors::Reason> why_pinned(reactor::Instant now, const actors::Poo
   if (const auto* inhibitor = keeps_in_place(pool, id, actors::Motive::overload))
     return inhibitor->reason();
   return std::nullopt;
+}
+
+// Half is what the median VM of Azure uses: Li et al., "Pond", ASPLOS 2023.
+actors::Kib need_in_copy(const actors::Pool& pool, const actors::VmId& id) {
+  const actors::Vm& vm = pool.vms.at(id);
+  const auto host = pool.hosts.find(vm.actor.host());
+  const actors::Kib measured =
+      host == pool.hosts.end() ? actors::Kib{} : host->second.load.guest(id).need;
+  const actors::Kib need = measured > actors::Kib{} ? measured : vm.max_memory / 2;
+  return plausible(std::min(need, pool.memory_to_copy(id)).count);
 }
 
 bool stays_in_copy(reactor::Instant now, const actors::Pool& pool, const actors::VmId& id) {
@@ -173,11 +184,8 @@ drivers::sim::VmModel PoolCopy::model_of(reactor::Instant now, const actors::Poo
       out.working_set_pct = std::clamp<std::int64_t>(
           plausible(writes.working_set.count).count * 100 / out.memory.count, 1, 100);
   }
-  using drivers::sim::BalloonModel;
-  if (!why_not_reclaimed(real, id).empty())
-    out.balloon = BalloonModel::none;
-  else if (vm.requirements->balloon == actors::ports::BalloonKind::autodeflate)
-    out.balloon = BalloonModel::autodeflate;
+  out.pins_memory = !why_not_reclaimed(real, id).empty();
+  out.needs = {{.need = need_in_copy(real, id)}};
   out.binding = vm.binding();
   if (vm.requirements) out.labels = vm.requirements->labels;
   if (stays_in_copy(now, real, id))

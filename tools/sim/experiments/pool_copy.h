@@ -15,6 +15,8 @@ std::optional<actors::Reason> why_pinned(reactor::Instant now, const actors::Poo
 
 /// True if the VM's model gets the label that keeps it on its host.
 bool stays_in_copy(reactor::Instant now, const actors::Pool& pool, const actors::VmId& id);
+/// The memory that the guest uses, as measured. Where its agent measures nothing, half its size.
+actors::Kib need_in_copy(const actors::Pool& pool, const actors::VmId& id);
 /// Lets migrations go as fast as real ones did, from their call to their end.
 void set_measured_speed(drivers::sim::LinkModel& link, actors::Kib per_second);
 /// Sets the CPU that the host always uses for itself.

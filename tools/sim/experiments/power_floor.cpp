@@ -37,8 +37,7 @@ PowerLine line_of(const HostModel& host) {
 
 // The least memory that an admission counts for this VM, in KiB.
 std::int64_t min_memory(const VmModel& vm, const actors::Settings& settings) {
-  const bool gives = settings.reclaim && vm.balloon != drivers::sim::BalloonModel::none;
-  return (gives ? actors::ports::minimum_by_labels(vm.labels, vm.memory) : vm.memory).count;
+  return (settings.reclaim ? minimum_of(vm) : vm.memory).count;
 }
 
 }  // namespace

@@ -122,6 +122,8 @@ RunSummary RunTotals::summary() const {
   out.vms_killed = sla_.killed;
   out.memory_shortages = sla_.shortages;
   out.memory_short_pct = sla_.memory_short_pct();
+  out.worst_stall_pct = sla_.worst_hour_pct();
+  out.swap_written_gib = sla_.swap_written.count >> 20;
   out.migrations = completed_;
   out.postcopies = postcopies_;
   out.postcopy_ms = postcopy_.count();

@@ -22,6 +22,12 @@ std::size_t steps_between_models(const actors::Pool& real) {
   return std::max<std::size_t>(60, 6 * real.hosts.size());
 }
 
+// The question is what `memory.reclaim` would save after its set-up.
+void assume_swap(sim::Scenario& copy) {
+  for (sim::HostModel& host : copy.hosts)
+    if (host.swap == actors::Kib{}) host.swap = actors::ports::advised_swap(host.memory);
+}
+
 /// Completes "nemuri would". Empty: the line is not worth showing.
 std::string action_of(const actors::Change& line, const actors::Pool& pool) {
   if (line.kind == actors::ActorKind::host && line.to == name_of(actors::HostState::waking))
@@ -61,8 +67,10 @@ struct Shadow::Run {
 };
 
 Shadow::Shadow(Savings earlier, bool reclaim, Tail tail)
-    : Shadow(std::move(earlier),
-             {.adjust = [reclaim](sim::Scenario& copy) { copy.settings.reclaim = reclaim; }}) {
+    : Shadow(std::move(earlier), {.adjust = [reclaim](sim::Scenario& copy) {
+               copy.settings.reclaim = reclaim;
+               if (reclaim) assume_swap(copy);
+             }}) {
   tail_ = std::move(tail);
 }
 Shadow::Shadow(Savings earlier, Setup setup)
@@ -124,9 +132,6 @@ void Shadow::begin_run(reactor::Instant now, const actors::Pool& real) {
   run_.reset(new Run{PoolCopy{real}});
   sim::Scenario scenario = run_->copy.scenario(now, real, savings_.places, savings_.asleep);
   if (setup_.adjust) setup_.adjust(scenario);
-  for (sim::VmModel& vm : scenario.vms)
-    vm.had_balloon = scenario.settings.reclaim && !savings_.places.empty() &&
-                     vm.balloon != sim::BalloonModel::none;
   run_->simulation.emplace(scenario,
                            SimulationOptions{.journal = false,
                                              .policies = setup_.policies,
@@ -190,8 +195,8 @@ void Shadow::follow_vm(reactor::Instant now, const actors::Pool& real, const act
     world.want(vm, std::clamp<std::int64_t>(wanted_cpu(host->second.load, id).count, 0,
                                             world.vms()[vm].model.vcpus * 1'000) *
                        sim::kUcoresPerMcore);
-  const actors::Kib need = host->second.load.guest(id).need;
-  if (run_->pool().settings.reclaim && need > actors::Kib{}) world.need(vm, {.need = need});
+  if (run_->pool().settings.reclaim && run_->age % kBetweenReviews == reactor::Duration{})
+    world.need(vm, {.need = need_in_copy(real, id)});
   if (known && world.vms()[vm].on.empty()) start_vm(vm, actor.host());
 }
 
