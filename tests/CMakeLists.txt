@@ -238,6 +238,7 @@ if(CMAKE_BUILD_TYPE STREQUAL Release)
   python_test(sim_goals sim sim_command/goals_test.py)
   guest_test(package_install package ${CMAKE_CURRENT_SOURCE_DIR}/package/install_test.sh)
   guest_test(room room /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/room/room_test.py -v)
+  guest_test(swap swap /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/room/swap_test.py -v)
   set_tests_properties(sim_goals PROPERTIES TIMEOUT 1800)  # minutes of CPU
-  set_tests_properties(room PROPERTIES TIMEOUT 5400)
+  set_tests_properties(room swap PROPERTIES TIMEOUT 5400)
 endif()

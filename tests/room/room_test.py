@@ -3,32 +3,16 @@
 
 srv1 has Debian 13, and is management node, NFS server and host. srv2 is a host with Debian 12, and an older CPU.
 Both get the same packages.
-With NEMURI_ROOM, it uses that room, and leaves it up.
 """
-import atexit
-import concurrent.futures
 import contextlib
 import json
-import os
-import pathlib
 import re
-import shutil
-import signal
-import socket
 import subprocess
-import sys
 import tempfile
 import time
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lab"))
-from lab import REPO, run, until  # noqa: E402
-from tail import Tail  # noqa: E402
-
-ROOM_TOOL = f"{REPO}/tools/room"
-HOSTS = ("srv1", "srv2")
-LONG = 900  # s
-AGE_OF_CONTROLLER = '$((1 + $(date +%s) - $(date +%s -d "$(systemctl show -P ExecMainStartTimestamp nemuri)")))'
+from story import HOSTS, ROOM_TOOL, Story, on, quick_start, room, soon, status, together
 
 # The machines are emulated, and about twenty times slower than real ones. The test does not wait ten minutes for a person.
 SETTINGS = """
@@ -37,19 +21,6 @@ libvirt: {call_timeout: 1m}
 power: {manual_grace: 30s}
 alert: {command: [sh, -c, 'cat >>/var/lib/nemuri/alerts']}
 """
-
-
-def room(*words, **options):
-    return run(ROOM_TOOL, *words, **{"limit": LONG, "input": "", **options}).stdout
-
-
-def on(host, commands, **options):
-    return room("in", host, f"set -e; {commands}", **options)
-
-
-def status():
-    """Empty while the controller does not run."""
-    return on("srv1", "nemuri status --wide", check=False)
 
 
 def boot_ids():
@@ -69,81 +40,7 @@ def captured(host):
         yield packets
 
 
-def together(*jobs):
-    with concurrent.futures.ThreadPoolExecutor() as threads:
-        return [job.result() for job in [threads.submit(job) for job in jobs]]
-
-
-def soon(condition, what):
-    return until(lambda: condition() or time.sleep(5), LONG, what)
-
-
-def quick_start(block):
-    """The commands of this block of the README, from 1."""
-    section = pathlib.Path(REPO, "README.md").read_text(encoding="utf-8").split("## Quick start")[1]
-    return re.findall(r"```sh\n(.*?)```", section, re.S)[block - 1]
-
-
-def make_packages(folder):
-    if "VERSION_CODENAME=bookworm" in pathlib.Path("/etc/os-release").read_text(encoding="utf-8"):
-        return run(f"{REPO}/tools/package", folder, limit=None)
-    script = '"$0" "$1" sh -c "tools/package >&2 && tar -C build/packages -c ." | tar -C "$2" -x'
-    return run("sh", "-c", script, f"{REPO}/tools/in-debian", "bookworm", folder, limit=None)
-
-
-class Room(unittest.TestCase):
-    tail = None
-
-    @classmethod
-    def setUpClass(cls):
-        atexit.register(cls.doClassCleanups)  # unittest does not clean up after Ctrl-C
-        signal.signal(signal.SIGTERM, signal.default_int_handler)
-        cls.addClassCleanup(cls.end_tail)
-        if "NEMURI_ROOM" in os.environ:
-            return
-        scratch = tempfile.mkdtemp(prefix="nemuri-room.", dir="/var/tmp")
-        cls.addClassCleanup(shutil.rmtree, scratch)
-        make_packages(scratch)
-        os.environ["NEMURI_ROOM"] = f"{scratch}/room"
-        cls.addClassCleanup(room, "down")
-        room("up", str(len(HOSTS)), scratch, "trixie", "bookworm", limit=2 * LONG)
-
-    @classmethod
-    def end_tail(cls):
-        if cls.tail:
-            cls.tailer.kill()
-            cls.tailer.wait()
-            cls.tail.close()
-        cls.tail = None
-
-    def forget_controller(self):
-        """A new controller has a new tail."""
-        self.end_tail()
-        self.mark = -1
-
-    def has_failed(self):
-        return self._outcome.result.errors or self._outcome.result.failures
-
-    def setUp(self):
-        if self.has_failed():
-            self.skipTest("an earlier step has failed")
-        self.began, self.mark = time.monotonic(), self.tail.mark() if self.tail else -1
-
-    def tearDown(self):
-        print(f"{time.monotonic() - self.began:.0f} s", *(self.tail.find(self.mark) if self.tail else []), sep="\n", flush=True)
-        if self.has_failed():
-            print(on("srv1", "journalctl -n 25 --no-pager -u nemuri; nemuri status", check=False, limit=120))
-
-    def said(self, after=None, **wanted):
-        """The first such line of the tail in this step."""
-        if not self.tail:
-            ours, theirs = socket.socketpair()
-            with theirs:
-                type(self).tail = Tail(ours)
-                type(self).tailer = subprocess.Popen([ROOM_TOOL, "in", "srv1", f"nemuri tail --json --since {AGE_OF_CONTROLLER}s"],
-                                                     stdin=subprocess.DEVNULL, stdout=theirs)
-        return self.tail.wait(LONG, self.mark if after is None else after, **wanted)
-
+class Room(Story):
     def alerts(self):
         lines = re.findall("{.*}", on("srv1", "cat /var/lib/nemuri/alerts 2>/dev/null || true"))  # a power cut leaves zeros
         return [(alert["alert"], alert["name"], alert["step"]) for alert in map(json.loads, lines)]

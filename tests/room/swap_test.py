@@ -1,0 +1,151 @@
+#!/usr/bin/python3
+"""`memory.reclaim` with KVM, cgroup v2 and AppArmor, on Linux 6.12 (srv1) and 6.1 (srv2). The tests are one story."""
+import json
+import os
+import pathlib
+import re
+import statistics
+import unittest
+
+from story import HOSTS, REPO, ROOM_TOOL, Story, on, quick_start, room, run, soon, together
+
+# The machines are emulated, and about twenty times slower than real ones.
+SETTINGS = """
+host: {unreachable_after: 2m}
+libvirt: {call_timeout: 1m}
+power: {manual_grace: 30s}
+hold: {manual: 30s}
+admission: {memory_reserve: 800MiB}
+memory: {reclaim: true, cold_after: 1m, swap_writes_per_day: 1000%}
+"""
+MOVERS = {"vm1": "srv1", "vm2": "srv1", "vm3": "srv2"}  # of 512 MiB each; a host admits two of them without swap
+ROUNDS = 5  # on each server, with and without earlyoom
+
+
+def configure(key, value):
+    on("srv1", f"sed -i -E 's/\\b{key}: [^,}}]*/{key}: {value}/' /etc/nemuri/conf.yaml; systemctl reload nemuri")
+
+
+def doctor():
+    return on("srv1", "nemuri doctor", check=False)
+
+
+def vms():
+    return {vm["name"]: vm for vm in json.loads(on("srv1", "nemuri status --json"))["vms"]}
+
+
+def mib_in_swap(vm):
+    return vm.get("balloon_kib", 0) >> 10
+
+
+def written_mib(host, vm):
+    return int(re.search(r"dirtied_mib=(\d+)", room("order", host, vm, "stat"))[1])
+
+
+def on_both(*words):
+    """Runs a step of guest_jobs.py on both servers at the same time, and returns the results."""
+    def step(host):
+        return json.loads(on(host, f"python3 guest_jobs.py {' '.join(words)}", limit=3600))
+    results = dict(zip(HOSTS, together(*(lambda host=host: step(host) for host in HOSTS))))
+    print(*words, results, flush=True)
+    return results
+
+
+class Swap(Story):
+    @classmethod
+    def setUpClass(cls):
+        cls.programs = run(f"{REPO}/tools/dev/room/programs/make", limit=None).stdout.strip()
+        os.environ["NEMURI_ROOM_DISK"] = f"{cls.programs}/disk.raw"
+        super().setUpClass()
+
+    def test_1_the_hosts_join(self):
+        agent = "apt install ./build/packages/nemuri-agent.deb"
+        together(lambda: on("srv1", quick_start(1) + agent), lambda: on("srv2", agent))
+        on("srv1", "echo secret >bmc; nemuri init --bmc-user admin --bmc-password-file bmc")
+        on("srv1", "systemctl set-property nemuri CPUWeight=5000")  # or its Redis misses answers while libvirt works
+        on("srv1", "cd /etc/nemuri; cat >>conf.yaml; sed -i '/^redis:/a\\  lease: 30s' conf.yaml", input=SETTINGS)
+        on("srv1", "systemctl restart nemuri")
+        for host in HOSTS:  # emulation alone keeps their one core busy
+            on(host, "mkdir -p /etc/nemuri; echo 'capacity-cores = 8' >/etc/nemuri/agent.ini")
+        lines = on("srv1", "nemuri host add srv1 srv2")
+        joins = {host: re.search(f".*# on {host}$", lines, re.M)[0] for host in HOSTS}
+        together(*(lambda host=host: on(host, "sh", input=joins[host]) for host in HOSTS))
+        for host in HOSTS:
+            self.said(actor="host", name=host, to="awake")
+
+    def test_2_the_commands_of_doctor_set_the_swap_up(self):
+        report = doctor()
+        self.assertIn("`memory.reclaim` has no swap on: srv1 srv2", report)
+        commands = "\n".join(re.findall(r"(?m)^ +((?:fallocate|echo '/var|printf 'w).*)", report))
+        page = pathlib.Path(REPO, "docs/memory.md").read_text(encoding="utf-8")
+        not_rotating = re.search(r"```sh\n([^`]*rotational[^`]*)```", page)[1].replace("sdb", "vda")
+        together(*(lambda host=host: on(host, commands) for host in HOSTS))
+        soon(lambda: re.search("no swap on: srv1 srv2\n.*vda is a rotating disk", doctor()), "QEMU's disks are refused")
+        for host in HOSTS:
+            on(host, not_rotating)
+            self.assertEqual(on(host, "cat /sys/module/zswap/parameters/enabled"), "Y\n")
+        soon(lambda: "is not encrypted on: srv1 srv2" in doctor(), "the swap is accepted")
+
+    def test_3_guests_fill_their_memory(self):
+        def boot(host):
+            for vm in (name for name, home in MOVERS.items() if home == host):
+                room("guest", host, vm, "--memory", "512", "--cpu", "host-model")
+                soon(lambda: "ok" in room("order", host, vm, "load", "20", "20", "380", check=False), f"{vm} answers")
+                soon(lambda: written_mib(host, vm) > 380, f"{vm} is full")
+                room("order", host, vm, "load", "0", "0")
+
+        configure("reclaim", "false")  # or nemuri would remember this need for two hours
+        together(*(lambda host=host: boot(host) for host in HOSTS))
+        configure("reclaim", "true")
+
+    def test_3_then_they_share_a_host_and_the_other_one_sleeps(self):
+        on("srv1", quick_start(4))
+        self.forget_controller()
+        drain = self.said(name="srv2", text="is emptied step by step")
+        moved = self.said(drain, actor="vm", name="vm3", text="migrated to srv1")
+        self.said(moved, actor="host", name="srv2", to="asleep")
+        swapped = [mib_in_swap(vm) for vm in vms().values()]
+        print("in swap:", swapped, on("srv1", "nemuri explain vm1"))
+        self.assertGreater(sum(swapped), 200)
+        self.assertLess(max(swapped), 256 + 32)  # a request to Linux is not exact
+
+    def test_4_all_guests_grow_so_it_wakes(self):
+        for vm in MOVERS:
+            room("order", "srv1", vm, "load", "5", "10", "380")
+        self.said(actor="vm", name="vm3", text="migrated to srv2")
+        soon(lambda: all(mib_in_swap(vm) < 8 for vm in vms().values()), "all have their memory back")
+        self.assertRegex(on("srv1", "nemuri energy"), r"Written to swap.*\nsrv1 ")
+        on("srv1", "nemuri inhibit srv2 --what sleep")
+        for vm, host in MOVERS.items():
+            room("order", host, vm, "load", "0", "0")
+            soon(lambda: "bad_pages" in room("order", host, vm, "verify", check=False), f"{vm} answers")
+            self.assertIn("bad_pages=0", room("order", host, vm, "verify"))
+            on(host, f"virsh 'destroy {vm}; undefine {vm}'")
+
+    def test_5_a_database_regains_its_rate_within_two_minutes(self):
+        configure("reclaim", "false")
+        configure("memory_reserve", "1200MiB")  # so a guest of 1 GiB fits only with swap
+        run("sh", "-c", '"$0" in srv1 "cat >/srv/vms/programs.img" <"$1"', ROOM_TOOL, f"{self.programs}/initrd.img")
+        for file in ("tools/dev/room/guests.py", "tests/room/guest_jobs.py"):
+            for host in HOSTS:
+                on(host, f"cat >{os.path.basename(file)}", input=pathlib.Path(REPO, file).read_text(encoding="utf-8"))
+        on_both("boot")
+        alone = on_both("pgbench", "120")
+        configure("reclaim", "true")
+        on_both("await_swap")
+        for host, after in on_both("pgbench", "180").items():
+            with self.subTest(host):
+                usual = statistics.median(alone[host]["rates"])
+                self.assertGreaterEqual(after["mib_in_swap"], 1024 * 0.3)
+                self.assertGreaterEqual(statistics.median(after["rates"][11:]), usual * 0.95)
+
+    def test_6_no_fast_job_is_killed_or_refused(self):
+        for guard in ("kernel", "earlyoom"):
+            for host, result in on_both("jobs", guard, str(ROUNDS)).items():
+                with self.subTest(host, guard=guard):
+                    self.assertEqual(result["passed"], dict.fromkeys(("jvm", "one", "two"), ROUNDS))
+                    self.assertEqual(result["left"], f"250 oom_kill 0 {int(guard == 'earlyoom')}")
+
+
+if __name__ == "__main__":
+    unittest.main()
