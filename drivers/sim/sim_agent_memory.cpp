@@ -97,7 +97,9 @@ void SimAgent::act(const actors::agent::PauseAction& action) {
   const std::size_t vm = shared_.world.find(action.vm).value();
   const Domain& domain = *shared_.world.domain(host_, vm);
   if (domain.job || shared_.migrator.migrating(vm) || !runs_here(domain.state)) return;
-  shared_.world.pause_for_memory(host_, vm, action.kind == actors::agent::PauseAction::Kind::pause);
+  const bool pauses = action.kind == actors::agent::PauseAction::Kind::pause;
+  if (pauses && !executes(domain.state)) return;  // as in tools::agent::Pauses
+  shared_.world.pause_for_memory(host_, vm, pauses);
 }
 
 }  // namespace drivers::sim

@@ -54,8 +54,12 @@ void Pauses::take(const actors::agent::HostMemory& host, const DomainList& domai
   }
   for (actors::agent::GuestReading& guest : guests)
     guest.paused_by_agent = paused_.contains(guest.vm);
-  for (const Action& action : guard_.step(loop_.now(), host, guests))
-    carry_out(action);
+  for (const Action& action : guard_.step(loop_.now(), host, guests)) {
+    // A VM that its owner has paused still grows while its memory returns from swap. It must not
+    // get our mark, or we would resume it.
+    const bool runs = std::ranges::find(domains, action.vm, &DomainCounters::vm)->runs;
+    if (runs || action.kind != Action::Kind::pause) carry_out(action);
+  }
 }
 
 void Pauses::warn_of_paused() const {
