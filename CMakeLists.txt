@@ -1,9 +1,14 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(nemuri VERSION 1.0.0 LANGUAGES CXX)
 
-set(CMAKE_CXX_STANDARD 20)
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 16)
+  message(FATAL_ERROR "nemuri needs GCC 16 or later, but ${CMAKE_CXX_COMPILER} is ${CMAKE_CXX_COMPILER_VERSION}.")
+endif()
+
+set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)  # there are none, and scanning rules out compiling files together
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 
 set(SANITIZE "" CACHE STRING "empty, address (with undefined behaviour), thread, or fuzzer (clang)")
@@ -42,14 +47,16 @@ elseif(SANITIZE STREQUAL "fuzzer")
   add_compile_options(-fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=all -O1 -g1)
   add_link_options(-fsanitize=address,undefined)
 endif()
-if(SANITIZE AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 13)
-  # g++ 12 with a sanitizer takes moves of a std::variant for reads of unset members.
-  add_compile_options(-Wno-maybe-uninitialized)
-endif()
+
+# The programs in the build folder use the compiler's libstdc++, which may be newer than the system's.
+execute_process(COMMAND ${CMAKE_CXX_COMPILER} -print-file-name=libstdc++.so OUTPUT_VARIABLE libstdcxx
+                OUTPUT_STRIP_TRAILING_WHITESPACE)
+file(REAL_PATH ${libstdcxx} libstdcxx)
+cmake_path(GET libstdcxx PARENT_PATH CMAKE_BUILD_RPATH)
 
 find_program(LLD ld.lld)  # links in a fraction of the time, where it is installed
 if(LLD)
-  add_link_options(-fuse-ld=lld)
+  set(CMAKE_LINKER_TYPE LLD)
 endif()
 
 find_package(PkgConfig REQUIRED)
@@ -170,10 +177,6 @@ nemuri_library(drivers_power drivers/power actors drivers_os drivers_http with::
 nemuri_library(agent tools/agent actors_agent drivers_redis drivers_xml
                PkgConfig::LIBVIRT PkgConfig::SYSTEMD)
 target_link_libraries(agent PRIVATE PkgConfig::GNUTLS)
-# With -O2, g++ takes the copy of a Result that holds an Error for a read of its unset value.
-foreach(library agent drivers_openstack)
-  target_compile_options(${library} PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
-endforeach()
 nemuri_library(drivers_scenario drivers/sim/scenario drivers_config PkgConfig::ZLIB)
 nemuri_library(drivers_sim drivers/sim drivers_scenario actors_agent)
 nemuri_library(experiments tools/sim/experiments drivers_sim views)
@@ -192,12 +195,12 @@ target_sources(cli PRIVATE ${CMAKE_BINARY_DIR}/demo_scenario.cpp)
 nemuri_library(agent_command_line tools/agent/command_line agent CLI11::CLI11)
 nemuri_library(command_line tools/cli/command_line cli agent_command_line)
 
-add_executable(nemuri main.cpp ${OLD_LIBSTDCXX})
+add_executable(nemuri main.cpp)
 target_link_libraries(nemuri PRIVATE command_line)
 compile_quickly(nemuri)
 target_compile_definitions(sim_tool PUBLIC NEMURI_VERSION="${PROJECT_VERSION}")
 
-add_executable(nemuri-agent tools/agent/main.cpp ${OLD_LIBSTDCXX})
+add_executable(nemuri-agent tools/agent/main.cpp)
 target_link_libraries(nemuri-agent PRIVATE agent_command_line)
 compile_quickly(nemuri-agent)
 target_compile_definitions(agent_command_line PUBLIC NEMURI_VERSION="${PROJECT_VERSION}")

@@ -23,7 +23,7 @@ Result<std::string> first_address(const std::string& name, int status, const add
 
 bool is_ip(int family, std::string_view text) {
   in6_addr bytes{};
-  return text.find('\0') == text.npos && inet_pton(family, std::string{text}.c_str(), &bytes) == 1;
+  return !text.contains('\0') && inet_pton(family, std::string{text}.c_str(), &bytes) == 1;
 }
 
 }  // namespace

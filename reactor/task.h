@@ -1,7 +1,5 @@
 // A coroutine that its owner polls. It waits by `while (!ready) co_await kNextPoll;`, so nothing
 // calls back into it. Destroying a task cancels it, and destroys its local variables.
-//
-// Give a task named variables as arguments: g++ 12 destroys a braced temporary in a co_await twice.
 #pragma once
 
 #include <coroutine>

@@ -17,7 +17,7 @@ class Mention {
       append_quoted(patterns_.emplace_back('"' + std::string{key} + "\":"), text);
   }
   bool is_in(std::string_view json) const {
-    const auto occurs = [&](const std::string& one) { return json.find(one) != json.npos; };
+    const auto occurs = [&](const std::string& one) { return json.contains(one); };
     return patterns_.empty() || std::ranges::any_of(patterns_, occurs);
   }
 

@@ -88,8 +88,7 @@ std::span<const std::string_view> names(ReasonCode) {
 }
 
 Reason for_vm(Reason reason, std::string_view name, const VmId& vm) {
-  if (text_of(reason.code).text.find("{vm}") != std::string_view::npos)
-    reason.vm = vm_word(name, vm);
+  if (text_of(reason.code).text.contains("{vm}")) reason.vm = vm_word(name, vm);
   return reason;
 }
 

@@ -142,7 +142,7 @@ reactor::Result<HostId> Broker::host_with_files(const ports::Claim& claim) const
     if (is_shared(path)) continue;
     if (!host.text.empty()) return host;
     for (const auto& [id, one] : pool().hosts)
-      if (one.actor.duties().find(ports::kControllerDuty) != std::string::npos) return id;
+      if (one.actor.duties().contains(ports::kControllerDuty)) return id;
     return refusal("no host has " + in_quotes(path) +
                    "; run virt-install as a member of socket.admin_group instead of root, so that "
                    "it uploads this file");

@@ -194,7 +194,8 @@ std::optional<SavedRepair> saved_repair(const Rows& pool, Duration ahead) {
 }
 
 Writes save_repair(const Rows& pool, const std::optional<Repair>& repair, Duration ahead) {
-  if (!repair) return pool.contains("repair") ? Writes{{Table::pool, "repair"}} : Writes{};
+  if (!repair && !pool.contains("repair")) return {};
+  if (!repair) return {{Table::pool, "repair"}};
   SavedRepair saved = repair->saved();
   saved.until += ahead;
   return {{Table::pool, "repair", json_text(saved)}};
@@ -287,7 +288,8 @@ Writes drop_holds(const Rows& saved, reactor::Instant now, Duration ahead) {
 // Each history is saved every ten minutes, and reaches the disk every three hours.
 Writes save_history(const History& history, const VmId& vm) {
   const LoadHistory* one = history.find(vm);
-  return one ? Writes{{Table::histories, vm.text(), json_text(*one), false}} : Writes{};
+  if (!one) return {};
+  return {{Table::histories, vm.text(), json_text(*one), false}};
 }
 
 Writes save_histories(const History& history, const Rows& saved) {

@@ -102,7 +102,7 @@ constexpr auto names(AgentState) {
 
 /// Formats an address for a URI, or for use before a port: IPv6 gets brackets.
 inline std::string in_uri(const std::string& address) {
-  return address.find(':') == address.npos ? address : '[' + address + ']';
+  return address.contains(':') ? '[' + address + ']' : address;
 }
 
 /// The URI to which QEMU sends a VM's memory.

@@ -70,7 +70,7 @@ bool is_one_typo_apart(std::string_view one, std::string_view other) {
 /// A label as its writer probably meant it: `nemuri.Post-copy:"off"` has "postcopy" and "off".
 struct LooseLabel {
   explicit LooseLabel(std::string_view label) {
-    const std::size_t separator = label.find(label.find('=') == label.npos ? ':' : '=');
+    const std::size_t separator = label.find(label.contains('=') ? '=' : ':');
     const std::string_view before = label.substr(0, separator);
     key = letters_of(before.substr(before.find_last_not_of(kWordCharacters) + 1));
     if (separator != label.npos) value = letters_of(label.substr(separator + 1));
@@ -117,7 +117,7 @@ bool is_correct(std::string_view label, const LabelKey& known) {
   if (!has_key(label, known)) return false;
   const std::string_view value = label.substr(known.key.size() + 1);
   const auto is_in_name = [](char c) {
-    return c == '.' || c == '=' || kWordCharacters.find(c) != std::string_view::npos;
+    return c == '.' || c == '=' || kWordCharacters.contains(c);
   };
   switch (known.value) {
     case LabelValue::yes_or_no: return value == "no" || value == "yes";

@@ -60,7 +60,7 @@ std::vector<Rule> of_times(const Loaded& in) {
 
 std::vector<Rule> of_redis(const RedisSettings& redis) {
   return {{{"redis.listen", "redis.url"},
-           redis.url.empty() && redis.listen.find(',') != std::string::npos,
+           redis.url.empty() && redis.listen.contains(','),
            "names several controllers, but they need a common Redis; see docs/standby.md"},
           {{"redis.password_file", "redis.url"},
            redis.url.empty() && !redis.password_file.empty(),
@@ -203,7 +203,7 @@ void drop_unclear_price(const Reader& reader, Loaded& loaded) {
 // A wrong indent or a stray quote joins lines into one pattern, which then protects no VM.
 void warn_of_excludes(const Reader& reader, Loaded& loaded) {
   for (const std::string& pattern : loaded.settings.excluded) {
-    const auto has = [&](const char* mark) { return pattern.find(mark) != pattern.npos; };
+    const auto has = [&](const char* mark) { return pattern.contains(mark); };
     if (std::ranges::any_of(std::array{" - ", ": ", "\u201c", "\u2018"}, has))
       loaded.warnings.push_back(reader.warning(
           "exclude", "'" + pattern + "' counts as one name; check its indent and its quotes, or " +

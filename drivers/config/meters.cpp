@@ -12,7 +12,7 @@ constexpr const char* kMeters = "meters";
 
 TextFault bad_meter_url(const std::string& text) {
   const std::size_t path = text.find('/', std::size("https://"));
-  if (!bad_web_address(text.substr(0, path)) && text.find(' ') == text.npos) return {};
+  if (!bad_web_address(text.substr(0, path)) && !text.contains(' ')) return {};
   return "expected http://HOST/PATH or https://HOST/PATH, without a user and without blanks";
 }
 

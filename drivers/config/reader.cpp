@@ -52,7 +52,7 @@ std::string advice(const Reader::Section& section, const std::string& key) {
     return "secrets do not belong in this file; put it into a file of mode 0600 and name that in " +
            file_of_secret(section);
   const std::string home = elsewhere(section, key);
-  if (key.find('.') != key.npos && !home.empty())
+  if (key.contains('.') && !home.empty())
     return "is written nested: '" + key.substr(0, key.find('.')) + ":' and below it '" +
            key.substr(key.find('.') + 1) + ":'";
   const std::string near = nearest(key, siblings(section));
@@ -101,7 +101,7 @@ void Reader::entry(const Section& section, const YAML::Node& key, const YAML::No
   const std::string label = section.label + path;
   places_.emplace(label, key.Mark());
   if (section.path.empty() && section.besides.contains(path)) return;
-  if (key.Scalar().find('.') != std::string::npos)  // "a.b: 1" must be written nested
+  if (key.Scalar().contains('.'))  // "a.b: 1" must be written nested
     return unknown(section, key.Scalar(), key.Mark());
   const auto setting = std::ranges::find(section.table, path, &Setting::key);
   const auto is_below = [&](const auto& row) { return row.key.starts_with(path + "."); };

@@ -74,7 +74,7 @@ TextFault bad_absolute_path(const std::string& text) {
 
 TextFault bad_redis_url(const std::string& text) {
   const std::string_view url = text;
-  if (url.find('@') != url.npos)
+  if (url.contains('@'))
     return "contains a user or a secret; use redis.user and redis.password_file";
   if (url.empty() || (url.starts_with("unix:/") && url.size() > 6)) return {};
   for (const std::string_view scheme : {"tcp://", "rediss://"})
@@ -122,7 +122,7 @@ TextFault bad_price(const std::string& text) {
 }
 
 TextFault bad_libvirt_uri(const std::string& text) {
-  if (text.empty() || text.find("://") != text.npos) return {};
+  if (text.empty() || text.contains("://")) return {};
   return "'" + text + "' is not a libvirt URI; expected one such as qemu+tls://host1/system";
 }
 
@@ -146,7 +146,7 @@ TextFault bad_command(const std::vector<std::string>& argv) {
 
 bool names_a_secret(const std::string& key) {
   static constexpr std::array kWords{"password", "passwd", "secret", "token", "passphrase"};
-  return std::ranges::any_of(kWords, [&](const char* word) { return key.find(word) != key.npos; });
+  return std::ranges::any_of(kWords, [&](const char* word) { return key.contains(word); });
 }
 
 }  // namespace drivers::config

@@ -44,12 +44,12 @@ bool is_authority(std::string_view text) {
   if (!is_port(port)) return false;
   if (host.starts_with('[') && host.ends_with(']'))
     return reactor::is_ipv6(host.substr(1, host.size() - 2));
-  return host.find(':') == host.npos && is_host(std::string{host});
+  return !host.contains(':') && is_host(std::string{host});
 }
 
 TextFault bad_user(const std::string& text, std::size_t longest) {
   if (text.empty()) return "is empty; expected a user of the BMC";
-  if (text.size() <= longest && std::ranges::all_of(text, visible) && text.find(':') == text.npos)
+  if (text.size() <= longest && std::ranges::all_of(text, visible) && !text.contains(':'))
     return {};
   return "'" + text.substr(0, longest) + "' is not a valid user name; allowed: up to " +
          std::to_string(longest) + " visible ASCII characters without a colon";
@@ -64,7 +64,7 @@ TextFault bad_mac(const std::string& text) {
   if (!right)
     return "'" + text +
            "' is not a MAC address; expected one such as \"52:54:00:00:00:01\", quoted";
-  const bool group = std::string_view{"13579bBdDfF"}.find(text[1]) != std::string_view::npos;
+  const bool group = std::string_view{"13579bBdDfF"}.contains(text[1]);
   if (group)
     return "'" + text + "' is a multicast address; expected the address of the host's network card";
   return {};
@@ -96,8 +96,7 @@ TextFault bad_web_user(const std::string& text) {
 }
 
 TextFault bad_web_address(const std::string& text) {
-  if (text.find('@') != text.npos)
-    return "contains a user or a secret; use `user` and `password_file`";
+  if (text.contains('@')) return "contains a user or a secret; use `user` and `password_file`";
   const std::size_t begin = text.starts_with("https://") ? 8 : text.starts_with("http://") ? 7 : 0;
   if (begin != 0 && is_authority(std::string_view{text}.substr(begin))) return {};
   return "'" + text +

@@ -42,8 +42,7 @@ std::vector<HostId> hosts_that_use(const actors::ports::Broker& broker, const st
                     as_volume = "volume='" + name + "'";
   std::vector<HostId> out;
   for (const auto& [id, kept] : broker.definitions().all())
-    if (kept.xml.find(as_file) != std::string::npos ||
-        kept.xml.find(as_volume) != std::string::npos)
+    if (kept.xml.contains(as_file) || kept.xml.contains(as_volume))
       if (const auto vm = broker.find(id)) out.push_back(vm->host);
   return out;
 }
@@ -238,7 +237,7 @@ Call::Reply Call::change_all_hosts() {
 Call::Attempt Call::ask_by_name(HostId host, Message call, std::optional<reactor::Duration> limit) {
   Decoder in{call.body};
   const bool defines = procedure_.route == Route::shared_define;
-  if (lookup_of(procedure_.object) && (!defines || call.body.find("<uuid>") != std::string::npos)) {
+  if (lookup_of(procedure_.object) && (!defines || call.body.contains("<uuid>"))) {
     const std::string name = defines ? xml::name_in(in.text()) : in.text();
     const Message lookup = Encoder{}.text(name).call(*lookup_of(procedure_.object));
     auto found = co_await ask(host, lookup, kHostAnswers);

@@ -39,7 +39,7 @@ std::string describe(const Request& request) {
 /// Explains a TLS handshake that has failed for good. Empty: `said` is another error. libcurl has
 /// one code for all these, so only the text of OpenSSL 3 tells them apart.
 std::string advice_for_handshake(std::string_view said) {
-  const auto has = [&](std::string_view part) { return said.find(part) != std::string_view::npos; };
+  const auto has = [&](std::string_view part) { return said.contains(part); };
   if (has("unsupported protocol") || has("alert protocol version") || has("legacy sigalg"))
     return "; the server offers only TLS 1.1 or older, which this machine does not allow; update "
            "its firmware, or use http:// on a separate network";

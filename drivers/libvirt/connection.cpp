@@ -86,7 +86,7 @@ void be_quiet(void*, virErrorPtr) {}
 // Otherwise ssh would show a host's questions on our terminal, and send it what the operator types.
 std::string without_prompts(const std::string& uri) {
   if (!net::is_ssh(uri)) return uri;
-  return uri + (uri.find('?') == std::string::npos ? "?" : "&") + "no_tty=1";
+  return uri + (uri.contains('?') ? "&" : "?") + "no_tty=1";
 }
 
 // libvirt closes the connection one interval after the last ping, so after 6 s. Drivers without a

@@ -409,7 +409,7 @@ int call(virDomainPtr domain, const ActCall& wanted, bool paused) {
 // repeats it unchanged. If a later QEMU words it differently, the start fails without a retry.
 Errc why_not_started(const Conn& conn, const Fault& fault) {
   if (!alive(conn) || fault.code == VIR_ERR_OPERATION_TIMEOUT) return Errc::outcome_unknown;
-  const auto says = [&](const char* words) { return fault.text.find(words) != std::string::npos; };
+  const auto says = [&](const char* words) { return fault.text.contains(words); };
   const bool locked = fault.code == VIR_ERR_RESOURCE_BUSY ||
                       says("Is another process using the image") || says("Failed to lock byte");
   return locked ? Errc::locked : Errc::refused;
@@ -503,7 +503,7 @@ Result<bool> paused_by_somebody(const Conn& conn, const VmId& vm) {
     return failed(Errc::refused, on("asking QEMU for the state of", vm), last_fault(),
                   "taken for QEMU's own stop");
   const auto text = take_text(answer);
-  return text && text->find(R"("paused")") != std::string::npos;
+  return text && text->contains(R"("paused")");
 }
 
 bool has_memory_in_file(const Conn& conn, const VmId& vm) {

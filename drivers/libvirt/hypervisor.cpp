@@ -92,7 +92,7 @@ HostConnectionEvents Hypervisor::connection_events() {
 
 void Hypervisor::open(const HostId& host, const std::string& uri) {
   const bool own_pki =
-      !settings_.pki_path.empty() && uri.starts_with("qemu+tls:") && uri.find('?') == uri.npos;
+      !settings_.pki_path.empty() && uri.starts_with("qemu+tls:") && !uri.contains('?');
   peers_.open(host, own_pki ? uri + "?pkipath=" + settings_.pki_path : uri);
 }
 void Hypervisor::close(const HostId& host) {

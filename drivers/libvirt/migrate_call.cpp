@@ -139,8 +139,7 @@ void keep_paused(const Conn& conn, const MigrateCall& call, DomainState before,
 // so this also looks for a line of its log, which no locale translates. The target's events show
 // the same, but they may be late.
 bool ended_at_target(const Fault& fault) {
-  return fault.code == VIR_ERR_NO_DOMAIN ||
-         fault.text.find("terminating on signal 15") != std::string::npos;
+  return fault.code == VIR_ERR_NO_DOMAIN || fault.text.contains("terminating on signal 15");
 }
 
 // Builds the error for a migration that may have begun. start_postcopy() aborts the migration of a

@@ -142,7 +142,7 @@ void Process::signal(int signum) const {
 }
 
 bool can_run(const std::string& program) {
-  if (program.find('/') != std::string::npos) return access(program.c_str(), X_OK) == 0;
+  if (program.contains('/')) return access(program.c_str(), X_OK) == 0;
   const char* path = std::getenv("PATH");
   std::istringstream folders{path != nullptr ? path : "/usr/bin"};
   for (std::string folder; std::getline(folders, folder, ':');)

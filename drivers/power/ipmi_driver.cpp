@@ -53,7 +53,7 @@ constexpr auto kLoginFailures = std::to_array<LoginFailure>(
       "the BMC does not speak IPMI 2.0 (RMCP+)"}});
 
 bool has_printed(const os::ChildResult& run, std::string_view text) {
-  return run.err.find(text) != std::string::npos;
+  return run.err.contains(text);
 }
 
 /// Null: the login has worked, or has failed in an unknown way.

@@ -207,7 +207,7 @@ std::string explain(int status, std::string_view body) {
 }
 
 bool is_session_limit(std::string_view body) {
-  return body.find("SessionLimitExceeded") != body.npos;
+  return body.contains("SessionLimitExceeded");
 }
 
 std::string path_of(std::string_view link) {

@@ -29,7 +29,7 @@ Error refused(const std::string& path, const std::string& what) {
 
 Result<Place> place_of(const std::string& source) {
   if (source.starts_with('/')) return Place{source, 0177};
-  if (source.empty() || source.front() == '.' || source.find('/') != source.npos)
+  if (source.empty() || source.front() == '.' || source.contains('/'))
     return refused("'" + source + "'", "is neither an absolute path nor a name without a slash");
   const char* folder = std::getenv("CREDENTIALS_DIRECTORY");
   if (folder == nullptr || *folder != '/')

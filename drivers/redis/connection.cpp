@@ -270,7 +270,7 @@ void Connection::give_up(std::string why) {
   if (!is_refused_login(why_) || refused_by_ == server_) why_ = std::move(why);
   if (tell_down_) down_since_ = loop_.now();
   const bool starting = !tell_down_ && ++failures_ < kSaidAt;
-  if (why_.find("certificate") != why_.npos) say(why_, refusal_said_);  // waiting does not help
+  if (why_.contains("certificate")) say(why_, refusal_said_);  // waiting does not help
   if (!starting && !refusal_said_) say(why_, outage_said_);
   fail_all();
   settle_.start(Duration::zero());

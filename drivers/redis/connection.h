@@ -56,7 +56,7 @@ struct ConnectionEvents {
 
 /// `why` is from Connection::why_down(), or from an error of a BlockingClient.
 inline bool is_refused_login(std::string_view why) {
-  return why.find("WRONGPASS") != why.npos;
+  return why.contains("WRONGPASS");
 }
 
 class Connection {

@@ -80,8 +80,8 @@ class Checker {
   static bool is_of_another_server(const fs::path& file, const std::string& verdict) {
     std::array<char, 9> header{};  // "REDIS0012" or "VALKEY080"
     std::ifstream{file, std::ios::binary}.read(header.data(), header.size());
-    const bool is_unknown = verdict.find("RDB format version") != verdict.npos ||
-                            verdict.find("Wrong signature") != verdict.npos;
+    const bool is_unknown =
+        verdict.contains("RDB format version") || verdict.contains("Wrong signature");
     return is_unknown && std::ranges::count(header, '\0') == 0;
   }
 
@@ -99,7 +99,7 @@ struct Manifest {
 // versions of Redis add keys, so only what a power cut does counts as damage. The newest increment
 // is last.
 std::optional<Manifest> parse_manifest(const fs::path& folder, const std::string& text) {
-  if (!text.ends_with('\n') || text.find('\0') != text.npos) return std::nullopt;
+  if (!text.ends_with('\n') || text.contains('\0')) return std::nullopt;
   Manifest out;
   std::istringstream lines{text};
   for (std::string line; std::getline(lines, line);) {

@@ -109,7 +109,7 @@ std::string to_string(const Endpoint& endpoint) {
 }
 
 std::string to_string(const HostPort& server) {
-  const bool ipv6 = server.host.find(':') != std::string::npos;
+  const bool ipv6 = server.host.contains(':');
   return (ipv6 ? "[" + server.host + "]" : server.host) + ":" + std::to_string(server.port);
 }
 

@@ -46,8 +46,8 @@ std::string folder_of(std::string_view path) {
 
 // A standby writes these paths, so none may lead out of its folder.
 bool is_shared(std::string_view path) {
-  return std::ranges::count(path, '/') == 1 && path.find('\0') == path.npos &&
-         !path.ends_with(".new") && !path.ends_with('.') && !path.ends_with('/') &&
+  return std::ranges::count(path, '/') == 1 && !path.contains('\0') && !path.ends_with(".new") &&
+         !path.ends_with('.') && !path.ends_with('/') &&
          std::ranges::any_of(kShared, [&](auto start) { return path.starts_with(start); });
 }
 

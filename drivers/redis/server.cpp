@@ -78,7 +78,7 @@ void check_pid(Connection& connection, pid_t pid, Done<Unit> done) {
   const std::string own = "process_id:" + std::to_string(pid) + "\r";
   connection.command({"INFO", "server"}, [own, done = std::move(done)](const Result<Value>& info) {
     if (!info.ok()) return done(info.error());
-    if (info.value().text.find(own) != std::string::npos) return done(Unit{});
+    if (info.value().text.contains(own)) return done(Unit{});
     done(Error{Errc::refused, "some other redis-server answers on our socket"});
   });
 }
@@ -131,10 +131,8 @@ std::string server_program() {
 // rdbSaveInfoAuxFields() in src/rdb.c of both programs.
 std::string server_program(const std::string& state_dir) {
   const std::string header = snapshot_header(state_dir);
-  if (header.find("valkey-ver") != std::string::npos)
-    return first_installed({kValkey, kRedis, kOwnLink});
-  if (header.find("redis-ver") != std::string::npos)
-    return first_installed({kRedis, kOwnLink, kValkey});
+  if (header.contains("valkey-ver")) return first_installed({kValkey, kRedis, kOwnLink});
+  if (header.contains("redis-ver")) return first_installed({kRedis, kOwnLink, kValkey});
   return server_program();
 }
 
@@ -261,7 +259,7 @@ void Server::watch_start() {
   if (waited >= kStartLimit) return fault({Errc::refused, "no answer: " + why});
   // An adopted server that does not answer or refuses our login must end. If it is still loading
   // its data, it gets more time.
-  const bool loading = why.find("LOADING") != std::string::npos;
+  const bool loading = why.contains("LOADING");
   if (!process_.running() || !adopted_ || loading || waited < kAdoptLimit) return;
   if (terminate()) log::warn("redis-server of an earlier run ended, as it gave no answer: {}", why);
 }
@@ -272,8 +270,7 @@ void Server::watch_save() {
     return;
   }
   admin_->command({"INFO", "persistence"}, [this](const Result<Value>& info) {
-    const bool runs =
-        info.ok() && info.value().text.find("aof_rewrite_in_progress:1") != std::string::npos;
+    const bool runs = info.ok() && info.value().text.contains("aof_rewrite_in_progress:1");
     if (!runs && phase_ == Phase::saving) phase_ = Phase::stopping;
   });
 }

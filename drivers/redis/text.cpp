@@ -39,7 +39,7 @@ bool is_word(std::string_view text) {
 
 bool is_address(std::string_view text) {
   if (!is_word(text)) return false;
-  if (text.find(':') != text.npos) return reactor::is_ipv6(text);
+  if (text.contains(':')) return reactor::is_ipv6(text);
   const auto letter = [](char c) {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || is_digit(c);
   };

@@ -26,7 +26,7 @@ std::string as_it_is(const std::string& text) {
 
 // QEMU or libvirt creates the file. libvirt also creates the folders of each domain.
 std::string folder_of(const std::string& path) {
-  const bool of_libvirt = path.find("/libvirt/qemu/") != path.npos;
+  const bool of_libvirt = path.contains("/libvirt/qemu/");
   return of_libvirt ? "" : std::filesystem::path{path}.parent_path().string();
 }
 

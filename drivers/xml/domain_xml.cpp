@@ -70,7 +70,7 @@ bool adds_disk(const xml_node& argument) {
 
 bool adds_host_device(const xml_node& argument) {
   const std::string device = attribute(argument, "value");
-  return device.find("vfio-") != device.npos || device.find("usb-host") != device.npos;
+  return device.contains("vfio-") || device.contains("usb-host");
 }
 
 // Only the agents can tell whether two hosts have the same disk (domain_resources.h).
@@ -253,7 +253,7 @@ std::optional<GuestCpu> read_cpu(const xml_node& domain, const VmRequirements& r
 
 // The agent of a host that returns starts a VM with `manage=no` without asking the controller.
 std::string tie_of(std::string_view xml, const actors::ports::VmRequirements& needs) {
-  const auto has = [&](const char* tag) { return xml.find(tag) != std::string::npos; };
+  const auto has = [&](const char* tag) { return xml.contains(tag); };
   if (std::ranges::count(needs.labels, actors::ports::kLeaveAlone) > 0)
     return "has the label manage=no, so its old host may start it by itself";
   if (has("<tpm")) return "has TPM state on that host, without which encrypted disks stay locked";

@@ -33,7 +33,7 @@ std::string namespace_of(const xml_node& element) {
 // counts with a misspelled URI.
 bool holds_labels(const xml_node& element) {
   const std::string name = element.name(), uri = namespace_of(element);
-  return uri.find("nemuri") != uri.npos || name.starts_with("nemuri:") ||
+  return uri.contains("nemuri") || name.starts_with("nemuri:") ||
          (uri.empty() && local_name(name) == "labels");
 }
 
@@ -69,7 +69,7 @@ std::vector<std::string> split_labels(const std::string& text) {
     const bool after_comma = text.substr(end, begin - end).find_first_of(",;") != text.npos;
     end = text.find_first_of(kSeparators, begin);
     const std::string word = text.substr(begin, end - begin);
-    const bool continues_list = after_comma && word.find('=') == word.npos && !out.empty() &&
+    const bool continues_list = after_comma && !word.contains('=') && !out.empty() &&
                                 actors::ports::takes_a_name(out.back());
     if (continues_list)
       out.back() += ',' + word;

@@ -135,7 +135,7 @@ Problem explain(const YAML::Exception& fault, const std::string& text, const YAM
   std::istringstream lines{text};
   std::string line, advice;
   for (int number = 1; number <= fault.mark.line + 1 && std::getline(lines, line); ++number) {
-    const bool has_no_break_space = line.substr(0, line.find('#')).find("\u00a0") != line.npos;
+    const bool has_no_break_space = line.substr(0, line.find('#')).contains("\u00a0");
     if (has_no_break_space)
       advice = "; line " + std::to_string(number) + " has a no-break space, so type it again";
   }

@@ -76,7 +76,7 @@ TEST_CASE(
   CHECK(copy.report(pass + 2, 300, 100, 99).empty());
   CHECK(copy.report(pass + 3, 300, 100, 99) == Effects{MigrationEffect::abort});
   CHECK(copy.report(pass + 3, 200, 100, 99) == Effects{MigrationEffect::abort});  // it may get lost
-  CHECK(copy.failure().find("the passes do not shrink") != std::string::npos);
+  CHECK(copy.failure().contains("the passes do not shrink"));
 }
 
 TEST_CASE("convergence: a guest whose reported rate is always low cannot go on for ever") {
@@ -96,7 +96,7 @@ TEST_CASE("convergence: one read at a time, and a copy that sends nothing is giv
   CHECK(copy.after(1s, Tick{}).effects == Effects{MigrationEffect::abort});
   CHECK(copy.after(9s, Tick{}).effects.empty());
   CHECK(copy.after(1s, Tick{}).effects == Effects{MigrationEffect::abort});
-  CHECK(copy.failure().find("no memory was sent") != std::string::npos);
+  CHECK(copy.failure().contains("no memory was sent"));
 }
 
 TEST_CASE("cancel: it stops a copy, and keeps a postcopy from beginning, but not from going on") {

@@ -41,7 +41,7 @@ TEST_CASE("CPUs: VMs with host-passthrough are packed within their generation") 
   CHECK(world.place("on-old1").starts_with("old"));
   CHECK(world.migrations().size() == 2);
   const auto why = explanation_of(world.now(), world.reconciler(), "on-old1", {});
-  CHECK(why.value().lines.back().why.find("could never return") != std::string::npos);
+  CHECK(why.value().lines.back().why.contains("could never return"));
   world.check_replays();
 }
 
@@ -84,7 +84,7 @@ TEST_CASE("CPUs: an operator may make a move without a way back, and is told so"
   CHECK_FALSE(requests::decide(world, api::Migrate{{}, "a", {}}).ok());  // nemuri would choose
   const api::Migrate request{{}, "a", {"new1"}};
   const auto decision = requests::decide(world, request);
-  CHECK(decision.value().answer.messages.at(0).find("never return") != std::string::npos);
+  CHECK(decision.value().answer.messages.at(0).contains("never return"));
   CHECK(requests::Client{world, request}.ends_within(5min));
   CHECK(world.place("a") == "new1");
 }

@@ -50,7 +50,7 @@ TEST_CASE("explanation: a VM: each host, and what it lacks") {
   CHECK(why(world, vm_id("a").text(), "wh1") == "runs here");
   CHECK(why(world, "a", "s1") == "has room, and is asleep");
   make_active(world);
-  CHECK(why(world, "b", world.place("a")).find("takes at most 1 VM") != std::string::npos);
+  CHECK(why(world, "b", world.place("a")).contains("takes at most 1 VM"));
 }
 
 TEST_CASE("explanation: a VM whose migration broke: what happened, and no other hosts") {
@@ -58,7 +58,7 @@ TEST_CASE("explanation: a VM whose migration broke: what happened, and no other 
   world.load("a", 900);
   world.break_postcopy("a");
   REQUIRE(world.run_until([&] { return world.vm_state("a") == VmState::stranded; }, 2min));
-  CHECK(why(world, "a", "now").find("broke") != std::string::npos);
+  CHECK(why(world, "a", "now").contains("broke"));
   CHECK(why(world, "a", "wh1") == "nothing");
 }
 
@@ -86,7 +86,7 @@ TEST_CASE("explanation and status: a host's text is not UTF-8: both can be writt
   const auto explanation = explanation_of(world.now(), world.reconciler(), "c");
   for (const Json& answer :
        {to_json(explanation.value()), to_json(status_of(world.now(), world.reconciler()))})
-    CHECK(answer.dump().find(R"(disk \\xff)") != std::string::npos);
+    CHECK(answer.dump().contains(R"(disk \\xff)"));
 }
 
 TEST_CASE("status: only a VM that moves or waits is notable, and a sleeping host has no load") {
@@ -111,6 +111,6 @@ TEST_CASE("explanation: pack shows what a host, its drain and a move cost") {
   world.add("b", "s2", 600);
   world.add("c", "s2", 10);
   world.run(2min);
-  CHECK(why(world, "s1", "cost").find("W of power, and ") != std::string::npos);
+  CHECK(why(world, "s1", "cost").contains("W of power, and "));
   CHECK(why(world, "c", "s1").find("has room; a move adds ") == 0);
 }

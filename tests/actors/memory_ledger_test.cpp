@@ -142,7 +142,7 @@ TEST_CASE("budgets: a host's huge pages are not given to an ordinary VM") {
   add(world, "b", "h2", 2, {});
   world.run(30min);
   CHECK(world.migrations().empty());
-  CHECK(explained(world, "a").find("not enough memory") != std::string::npos);
+  CHECK(explained(world, "a").contains("not enough memory"));
 }
 
 TEST_CASE("budgets: VMs in huge pages share a host whose ordinary memory is small") {
@@ -153,7 +153,7 @@ TEST_CASE("budgets: VMs in huge pages share a host whose ordinary memory is smal
   CHECK(world.pool().memory_to_copy(vm_id("a")) == gib(6));
   world.run(30min);
   REQUIRE(world.place("a") == world.place("b"));
-  CHECK(explained(world, world.place("a")).find("huge pages of 2 MiB: 12") != std::string::npos);
+  CHECK(explained(world, world.place("a")).contains("huge pages of 2 MiB: 12"));
   world.check_replays();
 }
 
@@ -174,7 +174,7 @@ TEST_CASE("budgets: two VMs share a host only if their NUMA nodes have room") {
     world.run(30min);
     CHECK((world.place("a") == world.place("b")) == (node == 1));
     CHECK(world.sim().totals().sla.killed == 0);
-    if (node == 0) CHECK(explained(world, "a").find("NUMA node 0") != std::string::npos);
+    if (node == 0) CHECK(explained(world, "a").contains("NUMA node 0"));
   }
 }
 
@@ -246,7 +246,7 @@ TEST_CASE("budgets: VMs with the same pinned core stay apart, but their owner ma
   CHECK(world.migrations().empty());
   const auto moved = requests::decide(world, api::Migrate{{}, "a", {"h2"}});
   REQUIRE_FALSE(moved.ok());
-  CHECK(moved.error().detail.find("core 3") != std::string::npos);
+  CHECK(moved.error().detail.contains("core 3"));
   world.give(input::StartAsked{vm_id("c"), {"h1"}});
   world.run(1min);
   CHECK(world.count("c", ReasonCode::start_done) == 1);
@@ -275,7 +275,7 @@ TEST_CASE("budgets: a start that would fill its NUMA node is refused, and names 
   world.give(input::StartAsked{vm_id("b"), {"h1"}});
   world.run(5min);
   REQUIRE(world.count("b", ReasonCode::not_started) == 1);
-  CHECK(to_text(world.changes("b").back().reason).find("NUMA node 0") != std::string::npos);
+  CHECK(to_text(world.changes("b").back().reason).contains("NUMA node 0"));
 }
 
 TEST_CASE("budgets: a new VM goes to the host that has its huge pages") {

@@ -184,8 +184,6 @@ TEST_CASE("requests: a missing key has its default, and a wrong one is named") {
     return api::read_request<api::Maintenance>(ParsedJson{text}.tree());
   };
   CHECK(read(R"({"op":"maintenance"})").value().on);
-  CHECK(read(R"({"op":"maintenance","time":5})").error().detail.find("unknown key \"time\"") !=
-        std::string::npos);
-  CHECK(read(R"({"op":"maintenance","on":1})").error().detail.find("wrong value for \"on\"") !=
-        std::string::npos);
+  CHECK(read(R"({"op":"maintenance","time":5})").error().detail.contains("unknown key \"time\""));
+  CHECK(read(R"({"op":"maintenance","on":1})").error().detail.contains("wrong value for \"on\""));
 }

@@ -65,7 +65,7 @@ TEST_CASE("second fault: a resume succeeds, but the target does not answer: the 
   CHECK(world.count("m1", resume_stuck) == 1);
   CHECK_FALSE(has_alert(world, AlertKind::lost));
   for (const Change& change : world.changes())
-    CHECK(to_text(change.reason).find("destroy") == std::string::npos);
+    CHECK(!to_text(change.reason).contains("destroy"));
   world.cut_off("s1", false);
   CHECK(world.run_until([&] { return world.out("a"); }));
   CHECK(world.acts(DomainAct::destroy) == 0);

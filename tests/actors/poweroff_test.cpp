@@ -454,7 +454,7 @@ TEST_CASE("poweroff: a maintenance tries that wake only once, and warns if it ha
   world.fail("s1", FaultKind::wake_never);
   requests::Client client{world, api::Maintenance{{}, {HostId{"s1"}}}};
   REQUIRE(client.ends_within(30min));
-  CHECK(client.last.messages.front().find("unplug it") != std::string::npos);
+  CHECK(client.last.messages.front().contains("unplug it"));
   const auto wakes = world.effects<effect::WakeHost>("s1");
   REQUIRE(std::ranges::count(wakes, 1, &effect::WakeHost::method) > 0);
   world.run(1h);

@@ -253,7 +253,7 @@ TEST_CASE("preflight: each thing that is wrong is found, alone, with its mend") 
       CHECK_FALSE(finding.fix.empty());
     }
     CAPTURE(found[0].what);
-    CHECK(found[0].what.find(one.says) != std::string::npos);
+    CHECK(found[0].what.contains(one.says));
     const auto first = obstacle(pair.move());
     CHECK(first.has_value() == (one.severity == Severity::no));
     if (first) CHECK(first->what == found[0].what);
@@ -276,7 +276,7 @@ TEST_CASE("preflight: without KVM, QEMU before 10 gets a postcopy, or no migrati
   pair.vm.virt = pair.target.guests[0].virt = "qemu";
   CHECK(safe_mode(pair.move()) == MigrationMode::postcopy);
   pair.mode = MigrationMode::precopy;
-  CHECK(obstacle(pair.move()).value().what.find("corrupts a guest") != std::string::npos);
+  CHECK(obstacle(pair.move()).value().what.contains("corrupts a guest"));
   pair.target.qemu_version = pair.source.qemu_version = 10'000'002;
   CHECK_FALSE(obstacle(pair.move()));
 }

@@ -42,7 +42,7 @@ TEST_CASE("reason: every code has a name of its own and a text") {
     const ReasonText& text = text_of(static_cast<ReasonCode>(i));
     CHECK_FALSE(text.name.empty());
     CHECK_FALSE(text.text.empty());
-    CHECK(text.name.find(' ') == text.name.npos);
+    CHECK(!text.name.contains(' '));
     CHECK(seen.insert(text.name).second);
   }
 }
@@ -53,7 +53,7 @@ TEST_CASE("reason: every slot of a text is one that to_text knows, values withou
     CAPTURE(text_of(code).name);
     for (const std::string& slot : slots(code)) {
       const bool number = slot.size() >= 2 && slot[0] >= '0' && slot[0] <= '9' &&
-                          std::string_view{"mkdnpwj"}.find(slot[1]) != std::string_view::npos;
+                          std::string_view{"mkdnpwj"}.contains(slot[1]);
       const bool noun = slot.size() == 2 || slot[2] == ' ';
       CHECK(((number && noun) || is_text(slot)));
     }

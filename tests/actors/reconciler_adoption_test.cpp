@@ -225,7 +225,7 @@ TEST_CASE("reconciler: a VM that is lost: the alert has the command that recover
   const auto lost =
       std::ranges::find_if(said, [](const auto& it) { return it.starts_with("lost: "); });
   REQUIRE(lost != said.end());
-  CHECK(lost->find("type `nemuri recover a`") != std::string::npos);
+  CHECK(lost->contains("type `nemuri recover a`"));
 }
 
 TEST_CASE("reconciler: dry run: one found broken, or lost, is left as it is") {

@@ -87,8 +87,7 @@ TEST_CASE("reconciler: only an old definition is left: not offered, as the VM ma
     life.run(1s);
     const Json off = life.status()["shut_off"][0];
     CHECK_FALSE(off.contains("start"));
-    CHECK(off.value("why_not", "").find(lost ? "may name old disks" : "may still run") !=
-          std::string::npos);
+    CHECK(off.value("why_not", "").contains(lost ? "may name old disks" : "may still run"));
   }
 }
 

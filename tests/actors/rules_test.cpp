@@ -171,7 +171,7 @@ TEST_CASE("rules: labels: each label of a VM counts, up to 256 different ones in
   CHECK(rules.all().size() == 256);
   CHECK_FALSE(rules.over_limit(labels));
   rules.set(vm_id("late"), "late", {"hosts=h1"});
-  CHECK(rules.over_limit({"hosts=h1"}).value_or("").find("at most 256") != std::string::npos);
+  CHECK(rules.over_limit({"hosts=h1"}).value_or("").contains("at most 256"));
   rules.remove(vm_id("first"));
   rules.set(vm_id("late"), "late", {"hosts=h1"});
   CHECK_FALSE(rules.over_limit({"hosts=h1"}));

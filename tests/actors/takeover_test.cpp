@@ -39,8 +39,8 @@ TEST_CASE("takeover: the standby adopts a migration") {
   for (const auto& [id, fields] : world.models().store().journal())
     for (const auto& [name, text] : fields)
       if (name == "inputs") inputs += text;
-  CHECK(inputs.find(input::DefinitionDone::kKind) != inputs.npos);
-  CHECK(inputs.find(input::MigrateDone::kKind) == inputs.npos);
+  CHECK(inputs.contains(input::DefinitionDone::kKind));
+  CHECK(!inputs.contains(input::MigrateDone::kKind));
 }
 
 TEST_CASE("takeover: a VM that an operator has moved stays for its whole hold") {

@@ -28,7 +28,7 @@ TEST_CASE("typos: a misspelled key gets its correct form, and a similar word sta
                                     {"reclam=off", "reclaim=no"},
                                     {"min_mem=3GiB", "min_memory=6GiB"}}) {
     const std::string fault = ports::fault_of_labels({"prod", label}).value_or(label);
-    CHECK_MESSAGE(fault.find(std::string{"; write "} + form) != std::string::npos, fault);
+    CHECK_MESSAGE(fault.contains(std::string{"; write "} + form), fault);
   }
   CHECK_FALSE(ports::fault_of_labels({"host", "costs=12", "part=2", "hostname=db", "backup=no",
                                       "managed", "postgres=no", "", "="}));
@@ -62,7 +62,7 @@ TEST_CASE("typos: a VM with a faulty label stays, and the tail and `explain` say
   const std::string text = explained(world, "a");
   for (const char* part :
        {"write hosts=NAME", "\"host=s1\" is not understood", "\"reclaim=no\" is a rule"})
-    CHECK_MESSAGE(text.find(part) != std::string::npos, text);
+    CHECK_MESSAGE(text.contains(part), text);
 }
 
 TEST_CASE("typos: a new VM with a faulty label gets no host") {
@@ -83,12 +83,12 @@ TEST_CASE("typos: `hosts=` without such a host is a fault, until a host gets tha
   world.vm("a").labels = {"hosts=rack9"};
   world.run(1min);
   CHECK(world.count("a", ReasonCode::faulty_label) == 1);
-  CHECK(explained(world, "a").find("\"hosts=rack9\" names no host") != std::string::npos);
+  CHECK(explained(world, "a").contains("\"hosts=rack9\" names no host"));
   ports::VmRequirements vm{vm_id("new"), "new", {1 << 20}, "kvm"};
   vm.labels = {"hosts=s3"};
   const auto decision = requests::decide(world, api::Place{}, vm);
   REQUIRE_FALSE(decision.ok());
-  CHECK(decision.error().detail.find("no host has this name or label") != std::string::npos);
+  CHECK(decision.error().detail.contains("no host has this name or label"));
   settings.hosts.back().labels = {"rack9"};
   world.set(settings);
   CHECK(world.run_until([&] { return world.place("a") == "s2"; }));
@@ -108,7 +108,7 @@ TEST_CASE("typos: no VM of a `together` group moves while the group is over its 
   world.run(2min);
   CHECK(world.pool().in_state(VmState::unmanaged).size() == kVms);
   CHECK(world.migrations().empty());
-  CHECK(explained(world, "vm7").find("at most 32 VMs") != std::string::npos);
+  CHECK(explained(world, "vm7").contains("at most 32 VMs"));
   world.stop("vm7");
   CHECK(world.run_until([&] { return world.seen("s2").use.residents.size() == kVms - 1; }));
   world.check_replays();
@@ -138,6 +138,6 @@ TEST_CASE("typos: an `exclude` that matches no VM is reported once, and the stat
   CHECK(world.count(settings.pool, ReasonCode::exclude_without_vm) == 1);
   const auto warnings = status_of(world.now(), world.reconciler()).warnings;
   REQUIRE(warnings.size() == 2);
-  CHECK(warnings[1].find("dbb*") != std::string::npos);
-  CHECK(warnings[0].find("\"bb\"") != std::string::npos);
+  CHECK(warnings[1].contains("dbb*"));
+  CHECK(warnings[0].contains("\"bb\""));
 }

@@ -110,7 +110,7 @@ class TurnRules {
   static void check_texts(const actors::Turn& turn) {
     for (const actors::Change& change : turn.changes) {
       CAPTURE(name_of(change.reason.code));
-      REQUIRE(to_text(change.reason).find('?') == std::string::npos);
+      REQUIRE(!to_text(change.reason).contains('?'));
     }
   }
 

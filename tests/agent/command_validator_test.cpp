@@ -23,7 +23,7 @@ TEST_CASE("command validator: this boot, in time, newest epoch: counts") {
 
 TEST_CASE("command validator: another boot's: does not count") {
   CommandValidator gate{{"boot-b"}};
-  CHECK(gate.check(command(3), Duration{0})->find("boot-a") != std::string::npos);
+  CHECK(gate.check(command(3), Duration{0})->contains("boot-a"));
 }
 
 TEST_CASE("command validator: expired: does not count, but its epoch is remembered") {
@@ -35,7 +35,7 @@ TEST_CASE("command validator: expired: does not count, but its epoch is remember
 TEST_CASE("command validator: an older controller's: does not count") {
   CommandValidator gate{{"boot-a"}};
   gate.heard(7);
-  CHECK(gate.check(command(6), Duration{0})->find("newer controller") != std::string::npos);
+  CHECK(gate.check(command(6), Duration{0})->contains("newer controller"));
   CHECK(!gate.check(command(7), Duration{0}));
   gate.heard(2);
   CHECK(gate.epoch() == 7);

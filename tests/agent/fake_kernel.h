@@ -12,7 +12,7 @@
 
 /// Empty if `part` is in it, else all of it, for a CHECK that shows it.
 inline std::string without(const std::string& text, const std::string& part) {
-  return text.find(part) != std::string::npos ? "" : "[" + text + "]";
+  return text.contains(part) ? "" : "[" + text + "]";
 }
 
 struct FakeKernel {

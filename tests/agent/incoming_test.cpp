@@ -164,7 +164,7 @@ TEST_CASE("incoming: a connection is ended, no other one, and its program is tol
     const Pair pair{family}, other{family};
     const auto failure = end_connection(*found(pair.inode()));
     if (!may_end()) {
-      CHECK(failure->find("not permitted") != std::string::npos);
+      CHECK(failure->contains("not permitted"));
       continue;
     }
     CHECK_FALSE(failure);

@@ -189,7 +189,7 @@ TEST_CASE_FIXTURE(WrittenPair, "resources: a replica with the same name and inod
   const auto here = Inspection{h1.prober, h1.libvirt.get()}.all_of({vm, ""});
   CHECK(verdict(vm, here) == "yes");
   qemu.reset();
-  CHECK(verdict(vm, here).find("not the same") != std::string::npos);
+  CHECK(verdict(vm, here).contains("not the same"));
 }
 
 // The two images have different inodes here, so only the server's address can show the match.
@@ -671,6 +671,5 @@ TEST_CASE_FIXTURE(WrittenPair, "resources: a VM stays if a new label waits for i
     return with("", "<metadata><labels xmlns='urn:nemuri'>" + labels + "</labels></metadata>");
   };
   CHECK(verdict(labelled("web manage=no"), labelled("web")) == "yes");
-  CHECK(verdict(labelled("web"), labelled("web manage=no")).find("only from its next start") !=
-        std::string::npos);
+  CHECK(verdict(labelled("web"), labelled("web manage=no")).contains("only from its next start"));
 }

@@ -58,7 +58,7 @@ TEST_CASE("sleep: by sys: deep is not offered: refused, with what is there") {
   Bench bench;
   bench.kernel.write("power/mem_sleep", "[s2idle]\n");
   CHECK(without(bench.check(), "mem_sleep has \"[s2idle]\", no deep") == "");
-  CHECK(bench.sleep().failure->find("no deep") != std::string::npos);
+  CHECK(bench.sleep().failure->contains("no deep"));
   CHECK(bench.kernel.read("power/state") == "freeze mem disk\n");
 }
 

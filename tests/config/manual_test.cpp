@@ -38,6 +38,5 @@ TEST_CASE("docs/settings.md: it names every setting that has a help text") {
   const Table table = settings_table(unused);
   const std::string page = reference();
   for (const Setting& setting : table)
-    if (!setting.help.empty())
-      CHECK_MESSAGE(page.find(setting.key + "`") != page.npos, setting.key);
+    if (!setting.help.empty()) CHECK_MESSAGE(page.contains(setting.key + "`"), setting.key);
 }

@@ -39,7 +39,7 @@ TEST_CASE("quantity: no number, or one with another's unit: said what is expecte
     CAPTURE(text);
     const auto parsed = parse_quantity(text, Measure::milliseconds);
     REQUIRE(std::holds_alternative<std::string>(parsed));
-    CHECK(std::get<std::string>(parsed).find("500ms, 10s") != std::string::npos);
+    CHECK(std::get<std::string>(parsed).contains("500ms, 10s"));
   }
 }
 

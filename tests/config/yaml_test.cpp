@@ -83,9 +83,8 @@ TEST_CASE("yaml: a stray comma is a fault, and no endless loop") {
 }
 
 TEST_CASE("yaml: what comes along when text is copied from a web page is named") {
-  CHECK(
-      faults_of("pool: p\ndry_run:\u00a0true\n\n" + kOneHost).find("line 2 has a no-break space") !=
-      std::string::npos);
+  CHECK(faults_of("pool: p\ndry_run:\u00a0true\n\n" + kOneHost)
+            .contains("line 2 has a no-break space"));
   CHECK(faults_of("```yaml\n" + kOneHost + "```\n").ends_with("remove this line of Markdown"));
 }
 
@@ -113,8 +112,8 @@ TEST_CASE("yaml: aliases that would need much time or stack are refused") {
     wide += fmt::format("k{0}: &k{0} [*k{1}, *k{1}, *k{1}]\n", i, i - 1);
     deep += fmt::format("k{0}: &k{0} [*k{1}]\n", i, i - 1);
   }
-  CHECK(faults_of(wide).find("aliases that repeat more than 4 MiB") != std::string::npos);
-  CHECK(faults_of(deep).find("more than 100 levels") != std::string::npos);
+  CHECK(faults_of(wide).contains("aliases that repeat more than 4 MiB"));
+  CHECK(faults_of(deep).contains("more than 100 levels"));
   check_begins(faults_of("power: &p {<<: *p}"), "f:1:16: has an alias inside of the part");
 }
 
@@ -137,7 +136,7 @@ TEST_CASE("warnings: a harmless mistake is named, and the settings count") {
   CHECK(warnings(kOneHost + "energy: {idle: 280W, full: 510W, price: 1450 IDR}") == "");
   CHECK(warnings(kOneHost + "exclude: [Windows 11]") == "");
   CHECK(warnings(kOneHost + "exclude:\n  - router\n   - db1\n")
-            .find("'router - db1' counts as one") != std::string::npos);
+            .contains("'router - db1' counts as one"));
   CHECK(warnings(kOneHost + "energy: {idle: 280W}") ==
         "f:2:10: energy.idle: the idle power of 280W is above the full power of 250W, so the "
         "estimates of energy are wrong; write both `idle` and `full`");

@@ -64,7 +64,7 @@ struct MixedPool {
   std::string advice() const {
     return advice_on_cpus(pool, judge(pool, settings), settings, &status).value_or("");
   }
-  bool says(const char* words) const { return advice().find(words) != std::string::npos; }
+  bool says(const char* words) const { return advice().contains(words); }
 
   PoolSeen pool;
   actors::Settings settings;

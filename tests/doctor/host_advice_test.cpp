@@ -38,7 +38,7 @@ struct OneHost {
     const auto all = doctor::advice_on_idle_power(pool_with({facts_with(cpu)}));
     return all.empty() ? "" : all.front();
   }
-  bool says(const std::string& words) const { return advice().find(words) != std::string::npos; }
+  bool says(const std::string& words) const { return advice().contains(words); }
 
   CpuPower cpu = saving_cpu();
 };
@@ -93,7 +93,7 @@ TEST_CASE("idle power: equal hosts share one text") {
   const auto advice = doctor::advice_on_idle_power(
       pool_with({facts_with(fast), facts_with(saving_cpu()), facts_with(fast)}));
   REQUIRE(advice.size() == 1);
-  CHECK(advice[0].find("idle: h1 h3\n") != std::string::npos);
+  CHECK(advice[0].contains("idle: h1 h3\n"));
 }
 
 TEST_CASE("locks: each mount without working locks is named once, with its hosts") {
@@ -124,7 +124,7 @@ TEST_CASE("doctor: it says what a host lacks for memory.reclaim") {
     return all.empty() ? "" : all.front();
   };
   const auto has = [](const std::string& text, const char* part) {
-    CHECK_MESSAGE(text.find(part) != std::string::npos, text);
+    CHECK_MESSAGE(text.contains(part), text);
   };
   for (const char* part :
        {"no swap on: h1 h2", "fallocate -l 251G", "pri=7379", "zswap", "crypttab"})

@@ -101,7 +101,7 @@ TEST_CASE_FIXTURE(Socket, "gateway: deep XML does not overflow the stack") {
       REQUIRE(client.write(bytes.substr(at, 16'384)));
       run();
     }
-    CHECK(fault_in(client.read().value()).text.find(said) != std::string::npos);
+    CHECK(fault_in(client.read().value()).text.contains(said));
   }
 }
 
@@ -139,7 +139,7 @@ TEST_CASE_FIXTURE(Socket, "gateway: unfinished messages share a limit, and each 
 
   send_up_to(large.size());
   for (Sender& one : senders)
-    CHECK(fault_in(one.end.read().value()).text.find("256 KiB") != std::string::npos);
+    CHECK(fault_in(one.end.read().value()).text.contains("256 KiB"));
 }
 
 TEST_CASE_FIXTURE(Socket, "gateway: a change whose host or client fails has an unknown outcome") {
@@ -171,8 +171,8 @@ TEST_CASE_FIXTURE(Socket, "gateway: a host cannot report figures of another host
   answer(asked, Encoder{}.number(UINT32_MAX).raw(record(0, "own")).raw(record(1, "forged")).take());
   const std::string body = client.read().value().body;
   CHECK(Decoder{body}.number() == 2);
-  CHECK(body.find("own") != std::string::npos);
-  CHECK(body.find("forged") == std::string::npos);
+  CHECK(body.contains("own"));
+  CHECK(!body.contains("forged"));
 }
 
 TEST_CASE_FIXTURE(Socket, "gateway: a stuck VM does not cost the figures of its host's other VMs") {
@@ -193,7 +193,7 @@ TEST_CASE_FIXTURE(Socket, "gateway: a stuck VM does not cost the figures of its 
   const std::string record =
       about(0).number(1).text("cpu.time").number(VIR_TYPED_PARAM_INT).number(7).take();
   answer(again.value(), Encoder{}.number(1).raw(record).take());
-  CHECK(client.read().value().body.find("cpu.time") != std::string::npos);
+  CHECK(client.read().value().body.contains("cpu.time"));
   REQUIRE_FALSE(call(all_stats));
   CHECK_FALSE(waits_for_vms(host.read().value()));
 }
@@ -213,15 +213,14 @@ TEST_CASE("gateway: statistics above libvirt's limit for a message give an error
     return directory.join_stats(broker.all, {{HostId{"h1"}, reply.reply()}}, false);
   };
   CHECK(stats_of(134).ok());
-  CHECK(fault_in(stats_of(135)).text.find("name fewer VMs") != std::string::npos);
+  CHECK(fault_in(stats_of(135)).text.contains("name fewer VMs"));
 }
 
 TEST_CASE_FIXTURE(Socket, "gateway: a kept definition shows its password only on request") {
-  CHECK(call(about(1).number(0).call(proc::get_xml)).value().body.find("secret") ==
-        std::string::npos);
+  CHECK(!call(about(1).number(0).call(proc::get_xml)).value().body.contains("secret"));
   CHECK(call(about(1).number(VIR_DOMAIN_XML_SECURE).call(proc::get_xml))
             .value()
-            .body.find("secret") != std::string::npos);
+            .body.contains("secret"));
   CHECK(broker.claims == 0);
   for (const unsigned flags : {unsigned{VIR_CONNECT_RO}, 0U}) {
     call(Encoder{}.number(0).number(flags).call(proc::open));
@@ -234,9 +233,9 @@ TEST_CASE_FIXTURE(Socket, "gateway: a definition is refused with its line, or it
     const std::string xml = "<domain><name>mail</name>\n" + inside + "</domain>";
     return call(Encoder{}.text(xml).number(0).call(proc::create_xml)).value().body;
   };
-  CHECK(refusal_of("<vcpu>2</cpu>").find("line 2") != std::string::npos);
-  CHECK(refusal_of("<metadata><labels>manage=no</labels></metadata>").find("libvirt would drop") !=
-        std::string::npos);
+  CHECK(refusal_of("<vcpu>2</cpu>").contains("line 2"));
+  CHECK(
+      refusal_of("<metadata><labels>manage=no</labels></metadata>").contains("libvirt would drop"));
   CHECK(broker.claims == 0);
 }
 
@@ -270,8 +269,7 @@ TEST_CASE_FIXTURE(Socket, "gateway: the VM of a failed host is active, but not r
     CHECK(Decoder{call(about(0).number(0).call(proc::get_state)).value().body}.number() == state);
     CHECK(listed_as(VIR_CONNECT_LIST_DOMAINS_ACTIVE) == 1);
     CHECK(listed_as(VIR_CONNECT_LIST_DOMAINS_RUNNING) == 0);
-    CHECK(call(about(0).number(0).call(proc::get_messages)).value().body.find("its host h1") !=
-          std::string::npos);
+    CHECK(call(about(0).number(0).call(proc::get_messages)).value().body.contains("its host h1"));
   }
 }
 

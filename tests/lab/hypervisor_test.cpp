@@ -170,7 +170,7 @@ TEST_CASE("hypervisor: postcopy: switched at once, told by the events of both ho
   const auto xml =
       pool.world.answer<Description>([&](auto d) { pool.hypervisor->describe(kH1, vm, d); });
   REQUIRE(xml);
-  CHECK(xml->value().xml.find(vm.text()) != std::string::npos);
+  CHECK(xml->value().xml.contains(vm.text()));
 
   pool.lab.run("load g1 50 20 40");
   pool.lab.run("slow h1 100");  // so that pages are left when it switches
@@ -216,7 +216,7 @@ TEST_CASE("hypervisor: precopy that cannot converge: goes on until it is aborted
   pool.hypervisor->migrate(call, [&](Result<Unit> result) { ended.emplace(std::move(result)); });
   CHECK_FALSE(pool.world.until([&] { return ended.has_value(); }, 12s));
   const std::string listeners = pool.lab.run("in h2 ss -Hltn sport 49152");
-  CHECK_MESSAGE(listeners.find(" 10.77.0.2:49152 ") != listeners.npos, listeners);
+  CHECK_MESSAGE(listeners.contains(" 10.77.0.2:49152 "), listeners);
   CHECK(pool.look(kH1, vm).job == actors::ports::Job::migration);
   CHECK(pool.look(kH2, vm).state == DomainState::paused_migrating);
   CHECK(pool.look(kH2, vm).job == actors::ports::Job::migration);
@@ -299,7 +299,7 @@ TEST_CASE("hypervisor: memory in a file: the migration is aborted instead of swi
   pool.lab.run("in h1 virsh create /run/g1.xml");
   const auto result = pool.migrate(pool.call(vm, kH1, kH2, MigrationMode::postcopy));
   REQUIRE_FALSE(result.ok());
-  CHECK(result.error().detail.find("file-backed memory") != std::string::npos);
+  CHECK(result.error().detail.contains("file-backed memory"));
   CHECK(actors::ports::runs_here(pool.look(kH1, vm).state));
   CHECK(pool.look(kH2, vm).state == DomainState::absent);
 }

@@ -48,7 +48,7 @@ extern "C" int virConnectCompareHypervisorCPU(virConnectPtr conn, const char* em
   if (HostWithout::present == nullptr) return answer;
   ++HostWithout::present->comparisons;
   const auto is_named = [xml = std::string_view{xmlCPU}](const std::string& name) {
-    return xml.find(name) != std::string_view::npos;
+    return xml.contains(name);
   };
   if (std::ranges::none_of(HostWithout::present->names, is_named)) return VIR_CPU_COMPARE_SUPERSET;
   virGetLastError()->code = VIR_ERR_CPU_INCOMPATIBLE;

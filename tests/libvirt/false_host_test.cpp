@@ -178,7 +178,7 @@ TEST_CASE("false host: it gives many addresses whose lookups hang: other hosts a
     CHECK(slow_lookups <= 2);
     hypervisor.open({"named"}, "qemu+tcp://localhost:1/system");
     REQUIRE(world.until([&] { return !hypervisor.why_disconnected({"named"}).empty(); }));
-    CHECK(hypervisor.why_disconnected({"named"}).find("refused") != std::string::npos);
+    CHECK(hypervisor.why_disconnected({"named"}).contains("refused"));
   }
 }
 
@@ -243,7 +243,7 @@ TEST_CASE("false host: a removed definition exceeds its limit of VMs: a thread c
   heard.on_disconnected = [&] { CHECK(daemon.sees_close()); };  // the loop does not run meanwhile
   hypervisor.look_up({"false"}, {1, 2}, [&](auto) { daemon.remove_vm_after_events(4'096); });
   REQUIRE(world.until([&] { return !heard.lost.empty(); }, 60s));
-  CHECK(heard.lost.at({"false"}).find("many new VMs") != std::string::npos);
+  CHECK(heard.lost.at({"false"}).contains("many new VMs"));
 }
 
 // During a precopy, libvirt often has a command running. It then reports the age of the migration.

@@ -220,7 +220,7 @@ TEST_CASE_FIXTURE(Connected, "hypervisor: a host that sends too many events: its
     somebody.on_vm(virDomainResume);
   }
   REQUIRE(world.until([&] { return heard.lost.contains(kHost); }));
-  CHECK(heard.lost.at(kHost).find("too many events") != std::string::npos);
+  CHECK(heard.lost.at(kHost).contains("too many events"));
   CHECK(heard.all.size() <= 10'000);
   const int links = heard.links;
   hypervisor.close(kHost);  // as if the host had a new address
@@ -295,11 +295,11 @@ TEST_CASE_FIXTURE(Connected,
   const auto xml = ask(kTestVm);
   REQUIRE(xml);
   REQUIRE(xml->ok());
-  CHECK(xml->value().xml.find("<uuid>" + kTestVm.text()) != std::string::npos);
+  CHECK(xml->value().xml.contains("<uuid>" + kTestVm.text()));
   const auto none = ask(kNobody);
   REQUIRE(none);
   CHECK(none->error().code == Errc::refused);
-  CHECK(none->error().detail.find(kNobody.text()) != std::string::npos);
+  CHECK(none->error().detail.contains(kNobody.text()));
 }
 
 TEST_CASE_FIXTURE(Connected, "hypervisor: a VM is stopped or started only under its present name") {
@@ -392,7 +392,7 @@ TEST_CASE_FIXTURE(Connected, "hypervisor: a definition of more than 256 KiB is r
   virDomainDestroy(domain);
   virDomainFree(domain);
   REQUIRE((read && !read->ok()));
-  CHECK(read->error().detail.find("longer than 256 KiB") != std::string::npos);
+  CHECK(read->error().detail.contains("longer than 256 KiB"));
 }
 
 TEST_CASE_FIXTURE(Connected,
@@ -416,7 +416,7 @@ TEST_CASE_FIXTURE(Connected,
   virDomainDestroy(domain);
   virDomainFree(domain);
   REQUIRE(migrated);
-  CHECK(migrated->error().detail.find("it has a new checkpoint") != std::string::npos);
+  CHECK(migrated->error().detail.contains("it has a new checkpoint"));
 }
 
 TEST_CASE_FIXTURE(WithSnapshots, "hypervisor: a restore of snapshots continues after a failure") {
@@ -532,7 +532,7 @@ TEST_CASE("hypervisor: ssh may ask no questions, and one that hangs does not del
   hypervisor->open(kHost, "qemu+ssh://h1/system?command=" + ssh);
   std::string said;
   REQUIRE(world.until([&] { return !std::getline(std::ifstream{words}, said).fail(); }));
-  CHECK(said.find("BatchMode=yes") != std::string::npos);
+  CHECK(said.contains("BatchMode=yes"));
   const Stopwatch watch;
   hypervisor.reset();
   CHECK(watch.had() < 1s);

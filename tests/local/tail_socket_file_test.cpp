@@ -45,8 +45,7 @@ TEST_CASE("tail socket: the file: only for its owner and the group that is asked
   LineServer other{fixture.running.loop, {fixture.path + "2", own->gr_name}, {}};
   CHECK(other.open().ok());
   LineServer nobody{fixture.running.loop, {fixture.path + "3", "no-such-group"}, {}};
-  CHECK(nobody.open().error().detail.find("there is no group 'no-such-group'") !=
-        std::string::npos);
+  CHECK(nobody.open().error().detail.contains("there is no group 'no-such-group'"));
 }
 
 TEST_CASE("tail socket: another controller listens there: refused, and that one is not disturbed") {
@@ -54,7 +53,7 @@ TEST_CASE("tail socket: another controller listens there: refused, and that one 
   LineServer second{fixture.running.loop, {fixture.path, ""}, {}};
   const auto result = second.open();
   REQUIRE_FALSE(result.ok());
-  CHECK(result.error().detail.find("another process listens there") != std::string::npos);
+  CHECK(result.error().detail.contains("another process listens there"));
   CHECK(Client{fixture.path}.connected);
 }
 
@@ -71,8 +70,7 @@ TEST_CASE("tail socket: a dead one's file is replaced, any other file is not") {
   }
   std::ofstream{path} << "precious";
   LineServer server{running.loop, {path, ""}, {}};
-  CHECK(server.open().error().detail.find("a file that is not a socket is there") !=
-        std::string::npos);
+  CHECK(server.open().error().detail.contains("a file that is not a socket is there"));
   CHECK(std::filesystem::file_size(path) == 8);
   LineServer nowhere{running.loop, {"/nowhere/at/all/s", ""}, {}};
   CHECK_FALSE(nowhere.open().ok());

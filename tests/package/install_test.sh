@@ -73,8 +73,8 @@ make_packages() {
 fit_other_systems() {
   [ "$(release_name)" = bookworm ] || return 0
   rpm --dbpath "$SCRATCH/rpm" -qp --requires "$SCRATCH"/second/*.rpm >"$SCRATCH/needs" && grep -q '^libvirt.so.0' "$SCRATCH/needs" &&
-    ! grep -E 'GLIBC_2\.(3[5-9]|[4-9][0-9])|GLIBCXX_3\.4\.[3-9][0-9]|CXXABI_1\.3\.1[4-9]|CURL_' "$SCRATCH/needs" &&
-    ! grep '^lib.*\.so' "$SCRATCH/needs" | grep -Ev '^lib(c|m|gcc_s|stdc\+\+|z|ssl|crypto|curl|gnutls|uv|systemd|microhttpd|virt|virt-qemu)\.so'
+    ! grep -E 'GLIBC_2\.(3[5-9]|[4-9][0-9])|CURL_' "$SCRATCH/needs" &&
+    ! grep '^lib.*\.so' "$SCRATCH/needs" | grep -Ev '^lib(c|m|z|ssl|crypto|curl|gnutls|uv|systemd|microhttpd|virt|virt-qemu)\.so'
 }
 
 # These libraries have no versions in their symbols, but Debian knows the first release of each symbol.

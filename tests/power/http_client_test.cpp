@@ -60,7 +60,7 @@ std::string refusal(const Result<drivers::http::Answer>& result) {
 }
 
 bool has(const std::string& text, const char* part) {
-  return text.find(part) != text.npos;
+  return text.contains(part);
 }
 
 }  // namespace

@@ -55,5 +55,5 @@ struct RedfishFixture : HttpFixture<drivers::RedfishSettings> {
 };
 
 inline bool has(const std::string& text, const std::string& part) {
-  return text.find(part) != text.npos;
+  return text.contains(part);
 }

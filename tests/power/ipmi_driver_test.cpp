@@ -114,7 +114,7 @@ TEST_CASE("ipmi: power state: asleep, too, where the BMC knows the ACPI state") 
   CHECK(fixture.read(bmc.settings()).value() == Power::asleep);
   bmc.put("power", "0\n");
   CHECK(fixture.read(bmc.settings()).value() == Power::off);
-  CHECK(bmc.log().find("set") == std::string::npos);
+  CHECK(!bmc.log().contains("set"));
 }
 
 TEST_CASE("ipmi: power state: the chassis wins over an outdated ACPI state") {
@@ -143,7 +143,7 @@ TEST_CASE("ipmi: power state: the chassis has it else, and knows on and off") {
   CHECK(fixture.read(bmc.settings()).value() == Power::on);
   bmc.put("power", "3\n");
   CHECK(fixture.read(bmc.settings()).value() == Power::off);
-  CHECK(bmc.log().find("set") == std::string::npos);
+  CHECK(!bmc.log().contains("set"));
 }
 
 TEST_CASE("ipmi: ACPI's states: all that the table has") {
@@ -242,7 +242,7 @@ TEST_CASE("ipmi: the BMC refuses: refused, with its completion code") {
   const auto result = fixture.wake(impatient(bmc));
   REQUIRE_FALSE(result.ok());
   CHECK(result.error().code == Errc::refused);
-  CHECK(result.error().detail.find("completion code 255") != std::string::npos);
+  CHECK(result.error().detail.contains("completion code 255"));
   CHECK(bmc.power() == "0");
 }
 
@@ -252,7 +252,7 @@ TEST_CASE("ipmi: the BMC refuses for a moment: asked again") {
   bmc.put("refuse", "");
   Fixture fixture;
   fixture.running.loop.on_turn_end([&] {
-    if (bmc.log().find("get power") != std::string::npos) bmc.remove("refuse");
+    if (bmc.log().contains("get power")) bmc.remove("refuse");
   });
   CHECK(fixture.wake(bmc.settings()).ok());
   CHECK(bmc.power() == "1");
@@ -306,9 +306,8 @@ TEST_CASE("ipmi: wrong password: refused after one login") {
   const auto result = fixture.wake(settings);
   REQUIRE_FALSE(result.ok());
   CHECK(result.error().code == Errc::refused);
-  CHECK(result.error().detail.find("login failed; check user and password_file") !=
-        std::string::npos);
-  CHECK(result.error().detail.find("hunter2") == std::string::npos);
+  CHECK(result.error().detail.contains("login failed; check user and password_file"));
+  CHECK(!result.error().detail.contains("hunter2"));
   CHECK(relay.logins == 1);
   CHECK(bmc.log().empty());
   private_file(folder, "secret");
@@ -328,7 +327,7 @@ TEST_CASE("ipmi: a refused password is held back, and a new one is tried at once
     return answer_of<Power>(fixture.running, [&](auto done) { driver.read(done); });
   };
   for (int i = 0; i < 3; ++i)
-    CHECK(read().error().detail.find("login failed") != std::string::npos);
+    CHECK(read().error().detail.contains("login failed"));
   CHECK(relay.logins == 1);
   private_file(folder, "secret");
   CHECK(read().ok());
@@ -356,7 +355,7 @@ TEST_CASE("ipmi: no secret, or one that no BMC takes: refused, without a word to
   settings.password_file = private_file(folder, "a password of 24 bytes..");
   const auto result = fixture.wake(settings);
   CHECK(result.error().code == Errc::refused);
-  CHECK(result.error().detail.find("at most 20 bytes") != std::string::npos);
+  CHECK(result.error().detail.contains("at most 20 bytes"));
   CHECK(relay.datagrams == 0);
 }
 
@@ -441,7 +440,7 @@ TEST_CASE("ipmi: the BMC lacks the cipher suite: refused, with advice") {
   settings.cipher_suite = 17;
   const auto result = Fixture{}.wake(settings);
   CHECK(result.error().code == Errc::refused);
-  CHECK(result.error().detail.find("try cipher_suite: auto") != std::string::npos);
+  CHECK(result.error().detail.contains("try cipher_suite: auto"));
 }
 
 TEST_CASE("ipmi: the BMC has only cipher suite 17: found without a setting, and remembered") {
@@ -468,7 +467,7 @@ TEST_CASE("ipmi: a lack of resources may mean a missing cipher suite, or a BMC t
   relay.pleads_full = true;
   const auto cut = answer_of<Unit>(fixture.running, [&](auto done) { driver.power_off(done); });
   CHECK(cut.error().code == Errc::unreachable);
-  CHECK(cut.error().detail.find("no free session") != std::string::npos);
+  CHECK(cut.error().detail.contains("no free session"));
 }
 
 TEST_CASE("ipmi: the BMC has neither cipher suite: no weaker one is tried") {
@@ -479,7 +478,7 @@ TEST_CASE("ipmi: the BMC has neither cipher suite: no weaker one is tried") {
   relay.refuses_suites = true;
   const auto result = fixture.wake(through(relay, bmc.settings()));
   CHECK(result.error().code == Errc::refused);
-  CHECK(result.error().detail.find("neither cipher suite 3 nor 17") != std::string::npos);
+  CHECK(result.error().detail.contains("neither cipher suite 3 nor 17"));
   CHECK(suites.asked() == "3 17 17 3 ");  // for the request, and for the power state
   CHECK(relay.logins == 0);
 }
@@ -492,7 +491,7 @@ TEST_CASE("ipmi: a false BMC that offers a session without authentication is not
   relay.downgrades = true;
   const auto result = fixture.read(through(relay, bmc.settings()));
   REQUIRE_FALSE(result.ok());
-  CHECK(result.error().detail.find("it may be a false one") != std::string::npos);
+  CHECK(result.error().detail.contains("it may be a false one"));
   CHECK(relay.logins == 0);
 }
 

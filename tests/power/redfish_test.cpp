@@ -73,7 +73,7 @@ TEST_CASE("redfish: the button: only without On, and only where the host reads O
     const auto refused = choose(allowing({"PushPowerButton"}, power));
     REQUIRE_FALSE(refused.ok());
     CHECK(refused.error().code == Errc::refused);
-    CHECK(refused.error().detail.find("it is not pushed") != std::string::npos);
+    CHECK(refused.error().detail.contains("it is not pushed"));
   }
 }
 

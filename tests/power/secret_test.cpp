@@ -29,14 +29,14 @@ struct Fixture {
     const auto result = read_secret(source);
     REQUIRE_FALSE(result.ok());
     CHECK(result.error().code == Errc::refused);
-    CHECK(result.error().detail.find("hunter2") == std::string::npos);
+    CHECK(!result.error().detail.contains("hunter2"));
     CHECK(result.error().detail.starts_with("secret "));
     return result.error().detail;
   }
   bool says(const std::string& source, const std::string& what) const {
     const std::string said = fault(source);
     CAPTURE(said);
-    const bool found = said.find(what) != std::string::npos;
+    const bool found = said.contains(what);
     CHECK(found);
     return found;
   }

@@ -276,7 +276,7 @@ TEST_CASE("waker: if a command reads the power state, no BMC gets a request to c
   const auto one = identity_with("hunter2"), other = identity_with("on");
   CHECK_FALSE(one.cuts_power);
   CHECK(one.address != other.address);
-  CHECK(one.address.find("hunter2") == std::string::npos);
+  CHECK(!one.address.contains("hunter2"));
 }
 
 TEST_CASE("waker: a reload keeps the session of an unchanged BMC, and ends that of a changed one") {

@@ -106,7 +106,7 @@ TEST_CASE("wol: SecureOn: from its file, anew at each wake; what is no password 
   for (const char* password : {"hunter2", "0a:0b:0c", "0a:0b:0c:0d:0e", "0a0b0c0d"}) {
     const auto result = wake_with(password);
     CHECK(result.error().code == Errc::refused);
-    CHECK(result.error().detail.find(password) == std::string::npos);
+    CHECK(!result.error().detail.contains(password));
   }
   CHECK(receiver.taken().empty());
   CHECK(wake_with("01:02:03:04:05:06").ok());

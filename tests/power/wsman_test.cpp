@@ -38,8 +38,8 @@ const std::string kFault = answer(
 
 TEST_CASE("wsman: PowerState 2 is all that is ever asked for") {
   const std::string asked = request_power_state_change(AskedState::on, 7);
-  CHECK(asked.find("<r:PowerState>2</r:PowerState>") != asked.npos);
-  CHECK(asked.find("<a:MessageID>7</a:MessageID>") != asked.npos);
+  CHECK(asked.contains("<r:PowerState>2</r:PowerState>"));
+  CHECK(asked.contains("<a:MessageID>7</a:MessageID>"));
 }
 
 TEST_CASE("wsman: ReturnValue: done, job started, refused in words") {
@@ -71,7 +71,7 @@ TEST_CASE("wsman: a fault: refused, with its reason") {
   for (const auto& error :
        {read_power_state(kFault).error(), read_power_state_change(kFault).error()}) {
     CHECK(error.code == Errc::refused);
-    CHECK(error.detail.find("The sender was not authorized") != error.detail.npos);
+    CHECK(error.detail.contains("The sender was not authorized"));
   }
 }
 

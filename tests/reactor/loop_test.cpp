@@ -184,7 +184,7 @@ TEST_CASE("loop: what comes in together: handled together, before one end of the
     loop.stop();
   });
   loop.run();
-  CHECK(order.find("abc|!") != std::string::npos);
+  CHECK(order.contains("abc|!"));
 }
 
 TEST_CASE("loop: it stops: this turn's end still comes, and it can run again") {

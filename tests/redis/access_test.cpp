@@ -32,15 +32,14 @@ TEST_CASE("own server: files: nobody else can read them; no user without a secre
   REQUIRE(stat((state.path() + "/redis").c_str(), &folder) == 0);
   CHECK((folder.st_mode & 0777U) == 0700U);
   for (const char* file : {"/secrets/controller", "/secrets/agent-h1"})
-    CHECK(text_of(state.path() + "/redis/users.acl").find(text_of(state.path() + file)) ==
-          std::string::npos);
+    CHECK(!text_of(state.path() + "/redis/users.acl").contains(text_of(state.path() + file)));
   Endpoint nobody = state.controller();
   nobody.user.clear();
   nobody.password_file.clear();
   Connection connection{loop, nobody, {}, 1};
-  CHECK(run_until(loop, [&] { return connection.why_down().find("NOAUTH") != std::string::npos; }));
+  CHECK(run_until(loop, [&] { return connection.why_down().contains("NOAUTH"); }));
   Connection named{loop, state.endpoint("default", "controller"), {}, 1};
-  CHECK(run_until(loop, [&] { return named.why_down().find("WRONGPASS") != std::string::npos; }));
+  CHECK(run_until(loop, [&] { return named.why_down().contains("WRONGPASS"); }));
   stopped(loop, server);
 }
 
@@ -101,7 +100,7 @@ TEST_CASE_FIXTURE(Served, "access: new hosts get in, removed ones are thrown out
   proxy->configure(state.credentials({{"h1"}, {"h3"}}));
   Connection h3{loop, host("h3"), {}, 1};
   CHECK(ask(loop, h3, hset(keys, "h3")).ok());
-  CHECK(run_until(loop, [&] { return h2.why_down().find("WRONGPASS") != std::string::npos; }));
+  CHECK(run_until(loop, [&] { return h2.why_down().contains("WRONGPASS"); }));
   CHECK(h1.up());
   CHECK(h1_downs == 0);
 }
@@ -109,8 +108,8 @@ TEST_CASE_FIXTURE(Served, "access: new hosts get in, removed ones are thrown out
 TEST_CASE_FIXTURE(Served, "access: a proxy takes the first address that it can, and tells all") {
   const HostPort taken = proxy->address(), free{"127.0.0.1", free_port()};
   const auto refused = Proxy::open({{taken}, keys, state.controller()}, state.credentials());
-  CHECK(refused.error().detail.find(to_string(taken) + " (redis.listen): Address already in use") !=
-        std::string::npos);
+  CHECK(refused.error().detail.contains(to_string(taken) +
+                                        " (redis.listen): Address already in use"));
   const auto second = Proxy::open({{taken, free}, keys, state.controller()}, state.credentials());
   CHECK(ask_once(state.agent("h1", *second.value()), {"GET", keys.proxies()}).value().text ==
         to_string(std::vector{taken, free}));
@@ -145,9 +144,8 @@ TEST_CASE_FIXTURE(
                 Duration{60'000}},
                [](const auto&) {});
   Connection fooled{loop, h1, {}, 1};
-  CHECK(
-      run_until(loop, [&] { return fooled.why_down().find("certificate") != std::string::npos; }));
-  CHECK(text_of(folder.file("heard")).find("AUTH") == std::string::npos);
+  CHECK(run_until(loop, [&] { return fooled.why_down().contains("certificate"); }));
+  CHECK(!text_of(folder.file("heard")).contains("AUTH"));
 }
 
 TEST_CASE_FIXTURE(Served,
@@ -157,7 +155,7 @@ TEST_CASE_FIXTURE(Served,
   newcomer.password =
       "0123" + drivers::pki::certificate_in(text_of(std::exchange(newcomer.password_file, {})));
   const std::string invitation = keys.join(newcomer.password);
-  CHECK(ask_once(newcomer, {"PING"}).error().detail.find("WRONGPASS") != std::string::npos);
+  CHECK(ask_once(newcomer, {"PING"}).error().detail.contains("WRONGPASS"));
   ask_redis({"SET", invitation, "for h1"});
   Connection h1{loop, newcomer, {}, 1};
   CHECK(ask(loop, h1, {"GETDEL", invitation}).value().text == "for h1");

@@ -73,7 +73,7 @@ class Log {
     std::istringstream lines{text_.str()};
     std::size_t found = 0;
     for (std::string line; std::getline(lines, line);)
-      if (line.find(what) != std::string::npos) ++found;
+      if (line.contains(what)) ++found;
     return found;
   }
 
@@ -148,7 +148,7 @@ TEST_CASE("connection: not up: a command answers unreachable, later and once") {
   REQUIRE(run_until(loop, [&] { return answers.unreachable == 1; }));
   CHECK(answers.all_once());
   REQUIRE(run_until(loop, [&] { return !connection.why_down().empty(); }));
-  CHECK(connection.why_down().find("No such file") != std::string::npos);
+  CHECK(connection.why_down().contains("No such file"));
 }
 
 TEST_CASE("connection: server absent at start: up once it comes, by name too") {
@@ -208,8 +208,7 @@ TEST_CASE("connection: a firewall drops our packets: the reason names the port")
   const SilentPort port;
   const std::string number = std::to_string(port.number());
   const auto answer = ask_once(parse_url("tcp://127.0.0.1:" + number).value(), {"PING"});
-  CHECK(answer.error().detail.find("port " + number + " does not answer: a firewall") !=
-        std::string::npos);
+  CHECK(answer.error().detail.contains("port " + number + " does not answer: a firewall"));
 }
 
 TEST_CASE("connection: a silent server costs no time if another one is known to have the pool") {
@@ -317,7 +316,7 @@ TEST_CASE("connection: password: right one lets in, wrong one and an open file d
   endpoint.password_file = server.folder().file("password");
   Connection connection{loop, endpoint, {}, 1};
   const auto says = [&](const char* text) {
-    return [&, text] { return connection.why_down().find(text) != std::string::npos; };
+    return [&, text] { return connection.why_down().contains(text); };
   };
   CHECK(run_until(loop, says("No such file")));
   write_file(endpoint.password_file, "secret\n", 0644);

@@ -49,7 +49,7 @@ TEST_CASE("damage: Redis' own tool cuts an increment after its last complete tra
     CHECK(exists(state.path / "damaged") == !end.empty());
     if (end.empty()) continue;
     const std::string lost = "the last " + std::to_string(end.size()) + " bytes";
-    CHECK(damage.at(0).text.find(lost) != std::string::npos);
+    CHECK(damage.at(0).text.contains(lost));
   }
 }
 

@@ -111,9 +111,8 @@ TEST_CASE("lease: lost without noticing: nothing is trimmed") {
   REQUIRE(bench.ask({"SET", kKeys.lease(), "thief 9"}).ok());
   trimmer.set_hosts({kHost});
   trimmer.start();
-  REQUIRE(bench.until([&] {
-    return bench.ask({"INFO", "errorstats"}).value().text.find("LEASE") != std::string::npos;
-  }));
+  REQUIRE(bench.until(
+      [&] { return bench.ask({"INFO", "errorstats"}).value().text.contains("LEASE"); }));
   for (const std::string& key : {kKeys.journal(), kKeys.stats(kHost)})
     CHECK(bench.ask({"XLEN", key}).value().integer == 1);
 }
@@ -145,12 +144,12 @@ TEST_CASE("holder: one process a state folder; the name lasts") {
     CHECK(holder.value().lease_value() == name + " " + std::to_string(getpid()));
     const auto second = Holder::take(state);
     REQUIRE_FALSE(second.ok());
-    CHECK(second.error().detail.find("pid " + std::to_string(getpid())) != std::string::npos);
+    CHECK(second.error().detail.contains("pid " + std::to_string(getpid())));
   }
   CHECK(Holder::take(state).value().name() == name);
   REQUIRE(
       drivers::os::write_private_file(state + "/controller-name", "of-another-machine:1234").ok());
   CHECK(Holder::take(state).value().name() != "of-another-machine:1234");
   chmod(state.c_str(), 0755);
-  CHECK(Holder::take(state).error().detail.find("chmod 700") != std::string::npos);
+  CHECK(Holder::take(state).error().detail.contains("chmod 700"));
 }

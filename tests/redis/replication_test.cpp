@@ -44,8 +44,7 @@ TEST_CASE("replication: a write that no replica has is not confirmed") {
   endpoint.probe_key = kKeys.test();
   Connection connection{loop, endpoint, {}, 1};  // it must skip the replica
   REQUIRE(run_until(loop, [&] {
-    return ask(loop, connection, {"INFO", "replication"}).value().text.find("state=online") !=
-           std::string::npos;
+    return ask(loop, connection, {"INFO", "replication"}).value().text.contains("state=online");
   }));
   Replication replication{loop, connection};
   const auto write = [&] {

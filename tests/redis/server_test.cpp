@@ -38,7 +38,7 @@ pid_t server_of_a_killed_run(const ServerSettings& settings) {
 bool has_written_all(Loop& loop, Connection& connection) {
   return run_until(loop, [&] {
     const auto state = ask(loop, connection, {"INFO", "persistence"});
-    return state.ok() && state.value().text.find("aof_buffer_length:0") != std::string::npos;
+    return state.ok() && state.value().text.contains("aof_buffer_length:0");
   });
 }
 
@@ -222,10 +222,10 @@ TEST_CASE("own server: what can't run says why") {
   ServerSettings settings = state.settings();
   settings.program = "/nonexistent/redis-server";
   Server missing{loop, settings};
-  CHECK(started(loop, missing).error().detail.find("no such file") != std::string::npos);
+  CHECK(started(loop, missing).error().detail.contains("no such file"));
 
   std::filesystem::create_directory(open_folder.path());
   chmod(open_folder.path().c_str(), 0755);
   Server readable{loop, open_folder.settings()};
-  CHECK(started(loop, readable).error().detail.find("chmod 700") != std::string::npos);
+  CHECK(started(loop, readable).error().detail.contains("chmod 700"));
 }

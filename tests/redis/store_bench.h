@@ -79,8 +79,7 @@ struct Reconciler final : StoreListener {
     return count;
   }
   bool was_blind_for(const std::string& why) const {
-    return std::ranges::any_of(
-        blinds, [&](const std::string& said) { return said.find(why) != std::string::npos; });
+    return std::ranges::any_of(blinds, [&](const std::string& said) { return said.contains(why); });
   }
 };
 

@@ -88,7 +88,7 @@ TEST_CASE(
   REQUIRE(bench.ask(words).ok());
   CHECK(info(kOther).error().code == Errc::malformed);
   REQUIRE(bench.ask({"HSET", kKeys.host(kHost), "state", "odd"}).ok());
-  CHECK(info(kHost).error().detail.find("state") != std::string::npos);
+  CHECK(info(kHost).error().detail.contains("state"));
 }
 
 TEST_CASE("store: moves: kept with their definitions, marked, read by the next one, dropped") {
@@ -234,7 +234,7 @@ TEST_CASE("store: a host breaks its stream: others are heard; it is named, and b
   CHECK(heard(kOther));
   REQUIRE(bench.until([&] { return !reconciler.deletions.empty(); }));
   CHECK(reconciler.deletions[0].first == kHost);
-  CHECK(reconciler.deletions[0].second.find("id of the far future") != std::string::npos);
+  CHECK(reconciler.deletions[0].second.contains("id of the far future"));
   bench.say(3);
   CHECK(heard(kHost));
   CHECK(reconciler.blinds.size() <= 1);  // at the start
@@ -259,7 +259,7 @@ TEST_CASE("store: a host writes far too much: others are heard meanwhile, and it
   REQUIRE(is_noticed(bench.loop, bench.connection, reconciler,
                      xadd(kKeys.stats(kHost), 1'000, at_once)));
   CHECK(reconciler.deletions[0].first == kHost);
-  CHECK(reconciler.deletions[0].second.find("MiB") != std::string::npos);
+  CHECK(reconciler.deletions[0].second.contains("MiB"));
   // Also what it wrote meanwhile.
   CHECK(
       bench.until([&] { return bench.ask({"EXISTS", kKeys.stats(kHost)}).value().integer == 0; }));
@@ -278,7 +278,7 @@ TEST_CASE("store: entries that are far too long are deleted, also if no answer c
     REQUIRE(bench.ask({"EXEC"}).ok());
     REQUIRE(bench.until([&] { return !bench.reconciler.deletions.empty(); }));
     CHECK(bench.reconciler.deletions[0].first == kHost);
-    CHECK(bench.reconciler.deletions[0].second.find("far too long") != std::string::npos);
+    CHECK(bench.reconciler.deletions[0].second.contains("far too long"));
     CHECK(bench.until(
         [&] { return bench.ask({"EXISTS", kKeys.replies(kHost)}).value().integer == 0; }));
   }
@@ -337,7 +337,7 @@ TEST_CASE("store: a write that Redis answers, but cannot put into its file, is n
   REQUIRE(prlimit(bench.server.pid(), RLIMIT_FSIZE, &size, nullptr) == 0);
   const auto lost = bench.commit(write);
   REQUIRE_FALSE(lost.ok());
-  CHECK(lost.error().detail.find("check that its disk has room") != std::string::npos);
+  CHECK(lost.error().detail.contains("check that its disk has room"));
   CHECK_FALSE(bench.reconciler.sees);
 
   size.rlim_cur = RLIM_INFINITY;

@@ -100,8 +100,7 @@ TEST_CASE(
       REQUIRE(bench.ask({"CONFIG", "RESETSTAT"}).ok());
       trimmer.start();
       REQUIRE(bench.until([&] {
-        return bench.ask({"INFO", "commandstats"}).value().text.find("cmdstat_hlen") !=
-               std::string::npos;
+        return bench.ask({"INFO", "commandstats"}).value().text.contains("cmdstat_hlen");
       }));
       trimmer.stop();
     };

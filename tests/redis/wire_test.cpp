@@ -244,9 +244,9 @@ TEST_CASE("stats: garbage: malformed, and the error says where") {
     Fields fields = encode_stats(sample_of(2));
     row.spoil(fields);
     const std::string says = fault_of_stats(fields);
-    CHECK_MESSAGE(says.find(row.says) != std::string::npos, row.what, ": ", says);
+    CHECK_MESSAGE(says.contains(row.says), row.what, ": ", says);
   }
-  CHECK(fault_of_stats(encode_stats(sample_of(4'097))).find("number of VMs") != std::string::npos);
+  CHECK(fault_of_stats(encode_stats(sample_of(4'097))).contains("number of VMs"));
 }
 
 TEST_CASE("stats: not an array of texts: malformed") {
@@ -367,8 +367,7 @@ TEST_CASE("command, reply: garbage: malformed, and the error says where") {
     row.spoil(spoiled);
     const auto command = decode_command(as_value(spoiled));
     REQUIRE_MESSAGE(!command.ok(), row.what);
-    CHECK_MESSAGE(command.error().detail.find(row.says) != std::string::npos,
-                  command.error().detail);
+    CHECK_MESSAGE(command.error().detail.contains(row.says), command.error().detail);
   }
   Reply reply;
   reply.host.text = "h";
@@ -462,7 +461,7 @@ TEST_CASE("host info: never said: refused; garbage: malformed, and the error say
     const auto info = decode_info(as_value(fields));
     REQUIRE_MESSAGE(!info.ok(), std::string{row.what});
     CHECK(info.error().code == Errc::malformed);
-    CHECK_MESSAGE(info.error().detail.find(row.says) != std::string::npos, info.error().detail);
+    CHECK_MESSAGE(info.error().detail.contains(row.says), info.error().detail);
   }
 }
 

@@ -14,7 +14,7 @@ using actors::AlertKind;
 using actors::ports::Reachability;
 
 bool contains(const std::string& text, const std::string& part) {
-  return text.find(part) != text.npos;
+  return text.contains(part);
 }
 
 struct WatchedPool : ServerPool {

@@ -7,7 +7,7 @@ using namespace server_pool;
 
 bool has_broken(const ServerPool& pool, const std::string& rule) {
   return std::ranges::any_of(pool.run.checker().broken(),
-                             [&](const std::string& line) { return line.find(rule) != line.npos; });
+                             [&](const std::string& line) { return line.contains(rule); });
 }
 
 TEST_CASE("checker: libvirt starts a second copy of a VM, even beside a paused one") {

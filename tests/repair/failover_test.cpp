@@ -78,7 +78,7 @@ TEST_CASE("failover: no VM boots while the dead host is on again, but cannot be 
   pool.wait(6min);
   REQUIRE(pool.pool().hosts.at({"h4"}).actor.answers());
   CHECK(pool.places() == "a2c3");
-  CHECK(pool.tail.find("its BMC says that it is on again") != std::string::npos);
+  CHECK(pool.tail.contains("its BMC says that it is on again"));
   pool.reconnect("h1");
   pool.wait_for(ReasonCode::repair_done);
   CHECK(pool.places() == "a2b4c3");

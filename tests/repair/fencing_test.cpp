@@ -46,8 +46,7 @@ HostState state_of(const ServerPool& pool, const std::string& host) {
 
 bool is_uncovered(const ServerPool& pool, const std::string& host, const std::string& why) {
   return std::ranges::any_of(pool.status().warnings, [&](const std::string& warning) {
-    return warning.starts_with("host.on_failure does not cover " + host) &&
-           warning.find(why) != warning.npos;
+    return warning.starts_with("host.on_failure does not cover " + host) && warning.contains(why);
   });
 }
 
@@ -189,7 +188,7 @@ TEST_CASE("fencing: the tail says why a host that hangs in its maintenance keeps
   pool.fail(FaultKind::host_crash, "on1");
   pool.wait(10min);
   CHECK(pool.said[ReasonCode::host_fenced] == 0);
-  CHECK(pool.tail.find("its power stays on: it is in maintenance") != std::string::npos);
+  CHECK(pool.tail.contains("its power stays on: it is in maintenance"));
   CHECK(is_uncovered(pool, "on1", "it is in maintenance"));
 }
 

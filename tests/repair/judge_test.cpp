@@ -70,7 +70,7 @@ void check(const std::vector<Row>& rows) {
     const bool only_words = refuses || row.expected.starts_with("ok: ");
     CHECK(verdict.refused == refuses);
     CHECK(steps_of(verdict) == (only_words ? "" : row.expected));
-    if (only_words) CHECK(verdict.why.find(row.expected.substr(4)) != std::string::npos);
+    if (only_words) CHECK(verdict.why.contains(row.expected.substr(4)));
   }
 }
 

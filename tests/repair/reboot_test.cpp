@@ -47,8 +47,7 @@ TEST_CASE("reboot: an empty host that somebody needs awake is not rebooted") {
   RebootPool pool;
   SUBCASE("the inhibitor is there first") {
     REQUIRE(pool.run.command(backup).ok());
-    CHECK(pool.send(RebootAction::begin, {{"h2"}}).find("h2 is inhibited by backup") !=
-          std::string::npos);
+    CHECK(pool.send(RebootAction::begin, {{"h2"}}).contains("h2 is inhibited by backup"));
     return;
   }
   SUBCASE("it comes before the operator's command") {
@@ -115,8 +114,8 @@ TEST_CASE_FIXTURE(RebootPool, "reboot: a host waits for its command, and a failu
   CHECK(said[ReasonCode::host_reboots] == 0);
   CHECK(in_maintenance("h2"));
   CHECK(run.reconciler().alerts().open().at(0).kind == actors::AlertKind::reboot_stuck);
-  CHECK(send(RebootAction::begin, {{"h2"}}).find("maintenance --end h2") != std::string::npos);
-  CHECK(pool().reboot.activity().find("nemuri reboot h3 -- COMMAND") != std::string::npos);
+  CHECK(send(RebootAction::begin, {{"h2"}}).contains("maintenance --end h2"));
+  CHECK(pool().reboot.activity().contains("nemuri reboot h3 -- COMMAND"));
   CHECK(send(RebootAction::resume) != "");
   CHECK(send(RebootAction::resume, {}, true) == "");
   for (const char* host : {"h2", "h3"}) {
@@ -145,7 +144,7 @@ TEST_CASE_FIXTURE(
 
 TEST_CASE_FIXTURE(RebootPool, "reboot: a VM that cannot leave is named before anything begins") {
   run.controller().command(actors::input::MaintenanceAsked{{"h4"}});
-  CHECK(send(RebootAction::begin).find("\n  b on h1: no other host has room") != std::string::npos);
+  CHECK(send(RebootAction::begin).contains("\n  b on h1: no other host has room"));
   CHECK(plan().step == RebootStep::done);
 }
 
@@ -167,7 +166,7 @@ TEST_CASE_FIXTURE(RebootPool, "reboot: no VM moves to an older QEMU") {
   REQUIRE(places() == "a1b1c3");
   run.controller().command(actors::input::HostWanted{{"h4"}});  // so that its version is known
   wait(5min);
-  CHECK(send(RebootAction::begin, {{"h3"}}).find("c on h3") != std::string::npos);
+  CHECK(send(RebootAction::begin, {{"h3"}}).contains("c on h3"));
   REQUIRE(send(RebootAction::begin, {{"h2"}, {"h3"}}, true) == "");
   wait_for_step(RebootStep::command);
   send(RebootAction::succeeded, {{"h2"}});  // but without an upgrade

@@ -111,7 +111,7 @@ TEST_CASE_FIXTURE(BrokenPool, "repair: a VM that was recovered and deleted does 
   wait_for(ReasonCode::autostart_outdated);
   run.controller().command(actors::input::MaintenanceAsked{{"h1"}, false});
   wait(10min);
-  CHECK(places().find('a') == std::string::npos);
+  CHECK(!places().contains('a'));
 }
 
 TEST_CASE_FIXTURE(BrokenPool, "repair: snapshots wait in Redis while the target may have the VM") {
@@ -215,7 +215,7 @@ TEST_CASE_FIXTURE(BrokenPool,
   world().end(0, 0, actors::ports::ShutoffReason::destroyed);
   world().begin(0, 0);
   wait_for(ReasonCode::repair_failed);
-  CHECK(tail.find("somebody has started the VM on h1") != std::string::npos);
+  CHECK(tail.contains("somebody has started the VM on h1"));
   CHECK(places() == "a1b1");
 }
 

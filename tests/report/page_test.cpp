@@ -119,11 +119,11 @@ TEST_CASE("page data: what means nothing for a mode: null, not a number") {
 TEST_CASE("page: whole and alone: every part is in it, and nothing is fetched") {
   const std::string page = report::page(recorded(2, 2));
   for (const char* part : {"{{data", "{{LIBRARY", "{{STYLE", "{{SCRIPT", "{{LICENCE"})
-    CHECK(page.find(part) == std::string::npos);
-  CHECK(page.find("hand-made") != std::string::npos);
-  CHECK(page.find("Permission is hereby granted") != std::string::npos);
+    CHECK(!page.contains(part));
+  CHECK(page.contains("hand-made"));
+  CHECK(page.contains("Permission is hereby granted"));
   for (const char* fetch : {" src=", "@import", "url(", "<link rel=\"stylesheet\"", "fetch("})
-    CHECK(page.find(fetch) == std::string::npos);
+    CHECK(!page.contains(fetch));
 }
 
 TEST_CASE("page: names from outside: none ends the script, broken UTF-8 ends nothing") {
@@ -132,7 +132,7 @@ TEST_CASE("page: names from outside: none ends the script, broken UTF-8 ends not
   out.scenario = "</script><script>alert(1)</script>\xff";
   const std::string page = report::page(out);
   CHECK(page.size() > plain);
-  CHECK(page.find("<script>alert") == std::string::npos);
+  CHECK(!page.contains("<script>alert"));
 }
 
 }  // namespace

@@ -54,7 +54,7 @@ std::string tail_of(const std::string& mode, const std::string& fault,
 /// "copying -> failed" and the like: how its first migration ended.
 std::string end_of(const std::string& mode, const std::string& fault) {
   const std::string tail = tail_of(mode, fault);
-  if (tail.find("BROKEN") != std::string::npos) return tail;
+  if (tail.contains("BROKEN")) return tail;
   for (const char* end : {"-> complete", "-> failed", "-> lost"}) {
     const auto at = tail.find(end);
     if (at == std::string::npos || tail.rfind("migration it", at) == std::string::npos) continue;
@@ -75,28 +75,28 @@ TEST_CASE("breaks: P1, P2: before the switch nothing is lost: it stays") {
 TEST_CASE("breaks: C1: the target's daemon is killed between switch and resume: lost") {
   const std::string fault = "{kind: libvirtd_killed, host: wh, at: 11s, until: 20s}";
   CHECK(end_of("postcopy", fault) == "-> lost");
-  CHECK(tail_of("postcopy", fault).find("vm it moving -> gone") != std::string::npos);
+  CHECK(tail_of("postcopy", fault).contains("vm it moving -> gone"));
 }
 
 TEST_CASE("breaks: C1, and it may be started anew: what is left goes, and it runs at its source") {
   const std::string tail = tail_of("postcopy, on_lost: restart",
                                    "{kind: libvirtd_killed, host: wh, at: 11s, until: 20s}");
   INFO(tail);
-  CHECK(tail.find("-> restarting") != std::string::npos);
-  CHECK(tail.find("restarting -> failed") != std::string::npos);
-  CHECK(tail.find("BROKEN") == std::string::npos);
+  CHECK(tail.contains("-> restarting"));
+  CHECK(tail.contains("restarting -> failed"));
+  CHECK(!tail.contains("BROKEN"));
 }
 
 TEST_CASE("breaks: after an outage of Redis, nothing is done by the samples from before it") {
   const std::string world =
       replaced(replaced(kWorld, "MODE", "postcopy"), "4GiB, may_sleep: false", "4GiB");
   const std::string outage = "{kind: redis_gone, at: 15s, until: 60s}";
-  CHECK(tail_in(replaced(world, "FAULT", outage)).find("awake -> suspending") != std::string::npos);
+  CHECK(tail_in(replaced(world, "FAULT", outage)).contains("awake -> suspending"));
   const std::string tail =
       tail_in(replaced(world, "FAULT", outage + "\n  - {kind: samples_lost, host: srv, at: 16s}"));
   INFO(tail);
-  CHECK(tail.find("awake -> unreachable") != std::string::npos);
-  CHECK(tail.find("-> suspending") == std::string::npos);
+  CHECK(tail.contains("awake -> unreachable"));
+  CHECK(!tail.contains("-> suspending"));
 }
 
 TEST_CASE("breaks: its owner destroys the remains while Redis is gone: not started anew") {
@@ -105,8 +105,8 @@ TEST_CASE("breaks: its owner destroys the remains while Redis is gone: not start
                                    "  - {kind: redis_gone, at: 15s, until: 60s}\n"
                                    "deeds: [{kind: destroy_remains, vm: it, at: 55s}]");
   INFO(tail);
-  CHECK(tail.find("restarting -> lost") != std::string::npos);
-  CHECK(tail.find("BROKEN") == std::string::npos);
+  CHECK(tail.contains("restarting -> lost"));
+  CHECK(!tail.contains("BROKEN"));
 }
 
 TEST_CASE(
@@ -116,9 +116,9 @@ TEST_CASE(
                                    "{kind: libvirtd_killed, host: wh, at: 11s, until: 20s}\n"
                                    "deeds: [{kind: destroy_remains, vm: it, at: 20109ms}]");
   INFO(tail);
-  CHECK(tail.find("restarting -> lost") != std::string::npos);
-  CHECK(tail.find("somebody may have ended") != std::string::npos);
-  CHECK(tail.find("BROKEN") == std::string::npos);
+  CHECK(tail.contains("restarting -> lost"));
+  CHECK(tail.contains("somebody may have ended"));
+  CHECK(!tail.contains("BROKEN"));
 }
 
 TEST_CASE("breaks: a host crashes after the VM has run on its target: started anew") {
@@ -126,7 +126,7 @@ TEST_CASE("breaks: a host crashes after the VM has run on its target: started an
                             "{kind: host_crash, host: wh, at: 15s, until: 25s}"}) {
     const std::string tail = tail_of("postcopy, on_lost: restart", fault);
     INFO(tail);
-    CHECK(tail.find("started again on srv") != std::string::npos);
+    CHECK(tail.contains("started again on srv"));
   }
 }
 
@@ -137,10 +137,10 @@ TEST_CASE("breaks: its guest shuts itself down on its way: ended, wherever that 
                             "{kind: guest_off, host: wh, at: 15s}"}) {   // and here it is a half
     const std::string tail = tail_of("postcopy, on_lost: restart", fault);
     INFO(tail);
-    CHECK(tail.find("-> ended") != std::string::npos);
-    CHECK(tail.find("vm it moving -> gone") != std::string::npos);
-    CHECK(tail.find("-> restarting") == std::string::npos);
-    CHECK(tail.find("BROKEN") == std::string::npos);
+    CHECK(tail.contains("-> ended"));
+    CHECK(tail.contains("vm it moving -> gone"));
+    CHECK(!tail.contains("-> restarting"));
+    CHECK(!tail.contains("BROKEN"));
   }
 }
 
@@ -159,17 +159,17 @@ TEST_CASE("breaks: cut for longer than the limit: stranded, and complete once it
   const std::string tail =
       tail_of("postcopy", "{kind: migration_cut, host: srv, at: 15s, until: 70s}");
   INFO(tail);
-  CHECK(tail.find("vm it moving -> stranded") != std::string::npos);
-  CHECK(tail.find("vm it stranded -> running") != std::string::npos);
+  CHECK(tail.contains("vm it moving -> stranded"));
+  CHECK(tail.contains("vm it stranded -> running"));
 }
 
 TEST_CASE("breaks: C4: both ends have failed: resumed, and complete") {
   const std::string tail =
       tail_of("postcopy", "{kind: postcopy_broken, host: srv, at: 15s, until: 50s}");
   INFO(tail);
-  CHECK(tail.find("stranded -> recovering") != std::string::npos);
-  CHECK(tail.find("recovering -> stranded") != std::string::npos);  // till there is a way again
-  CHECK(tail.find("vm it stranded -> running") != std::string::npos);
+  CHECK(tail.contains("stranded -> recovering"));
+  CHECK(tail.contains("recovering -> stranded"));  // till there is a way again
+  CHECK(tail.contains("vm it stranded -> running"));
 }
 
 // It is resumed at 45.1 s, and libvirt takes 50 ms to begin.
@@ -178,8 +178,8 @@ TEST_CASE("breaks: C4, and the source crashes as the migration is resumed: lost"
                                    "{kind: postcopy_broken, host: srv, at: 15s, until: 16s}\n"
                                    "  - {kind: host_crash, host: srv, at: 45130ms, until: 60s}");
   INFO(tail);
-  CHECK(tail.find("stranded -> recovering") != std::string::npos);
-  CHECK(tail.find("-> lost") != std::string::npos);
+  CHECK(tail.contains("stranded -> recovering"));
+  CHECK(tail.contains("-> lost"));
 }
 
 TEST_CASE("breaks: a precopy that sends nothing is given up, also while Redis is gone") {
@@ -187,8 +187,8 @@ TEST_CASE("breaks: a precopy that sends nothing is given up, also while Redis is
                                    "{kind: migration_stalled, host: wh, at: 15s, until: 100s}\n"
                                    "  - {kind: redis_gone, at: 40s, until: 60s}");
   INFO(tail);
-  CHECK(tail.find("no memory was sent for 30.0 s") != std::string::npos);
-  CHECK(tail.find("copying -> failed") != std::string::npos);
+  CHECK(tail.contains("no memory was sent for 30.0 s"));
+  CHECK(tail.contains("copying -> failed"));
 }
 
 TEST_CASE("breaks: C5: a target that does not notice: its agent closes the connection; resumed") {
@@ -196,10 +196,10 @@ TEST_CASE("breaks: C5: a target that does not notice: its agent closes the conne
                                    "{kind: half_open, host: wh, at: 0s, until: 115s}\n"
                                    "  - {kind: postcopy_broken, host: srv, at: 15s, until: 16s}");
   INFO(tail);
-  CHECK(tail.find("connection to the source is broken; its agent closes it") != std::string::npos);
-  CHECK(tail.find("NEEDS OPERATOR") == std::string::npos);
-  CHECK(tail.find("vm it stranded -> running") != std::string::npos);
-  CHECK(tail.find("BROKEN") == std::string::npos);
+  CHECK(tail.contains("connection to the source is broken; its agent closes it"));
+  CHECK(!tail.contains("NEEDS OPERATOR"));
+  CHECK(tail.contains("vm it stranded -> running"));
+  CHECK(!tail.contains("BROKEN"));
 }
 
 // The source's libvirt told the target's: both say that it failed, and libvirt refuses to resume
@@ -209,11 +209,10 @@ TEST_CASE("breaks: C5, and only libvirt there notices: refused once, its agent e
                                    "{kind: half_told, host: wh, at: 0s, until: 300s}\n"
                                    "  - {kind: postcopy_broken, host: srv, at: 15s, until: 16s}");
   INFO(tail);
-  CHECK(tail.find("attempt 1 of 5 to resume the migration failed: resuming: QEMU reports") !=
-        std::string::npos);
-  CHECK(tail.find("nemuri resumes it, attempt 2 of 5") != std::string::npos);
-  CHECK(tail.find("nemuri resumes it, attempt 3 of 5") == std::string::npos);
-  CHECK(tail.find("vm it stranded -> running") != std::string::npos);
+  CHECK(tail.contains("attempt 1 of 5 to resume the migration failed: resuming: QEMU reports"));
+  CHECK(tail.contains("nemuri resumes it, attempt 2 of 5"));
+  CHECK(!tail.contains("nemuri resumes it, attempt 3 of 5"));
+  CHECK(tail.contains("vm it stranded -> running"));
 }
 
 TEST_CASE("breaks: C5, and the agent is dead: a person is told; once it is back, it is resumed") {
@@ -223,8 +222,8 @@ TEST_CASE("breaks: C5, and the agent is dead: a person is told; once it is back,
                                    "  - {kind: postcopy_broken, host: srv, at: 15s, until: 16s}",
                                    "200s");
   INFO(tail);
-  CHECK(tail.find("source is broken; NEEDS OPERATOR: nemuri recover it") != std::string::npos);
-  CHECK(tail.find("vm it stranded -> running") != std::string::npos);
+  CHECK(tail.contains("source is broken; NEEDS OPERATOR: nemuri recover it"));
+  CHECK(tail.contains("vm it stranded -> running"));
 }
 
 // It switches at 10.2 s, and would run on its target from 12.2 s on.
@@ -232,12 +231,12 @@ TEST_CASE("breaks: its source gives up before it ran: its agent ends the rest of
   const std::string fault = "{kind: migration_cut, host: srv, at: 11s, until: 30s}";
   const std::string tail = tail_of("postcopy, resume_timeout: 20s", fault);
   INFO(tail);
-  CHECK(tail.find("connection to the source is broken; its agent closes it") != std::string::npos);
-  CHECK(tail.find("stranded -> lost") != std::string::npos);
-  CHECK(tail.find("NEEDS OPERATOR") == std::string::npos);
-  CHECK(tail.find("BROKEN") == std::string::npos);
+  CHECK(tail.contains("connection to the source is broken; its agent closes it"));
+  CHECK(tail.contains("stranded -> lost"));
+  CHECK(!tail.contains("NEEDS OPERATOR"));
+  CHECK(!tail.contains("BROKEN"));
   const std::string anew = tail_of("postcopy, resume_timeout: 20s, on_lost: restart", fault);
-  CHECK(anew.find("restarting -> failed") != std::string::npos);
+  CHECK(anew.contains("restarting -> failed"));
 }
 
 TEST_CASE("breaks: a host crashes under half of a VM: lost, said once the host is back") {
@@ -257,7 +256,7 @@ TEST_CASE("breaks: the controller is killed in a migration: the next one finds w
   const std::string tail = tail_of("postcopy", "{kind: controller_killed, at: 15s, until: 20s}");
   INFO(tail);
   CHECK(tail.rfind("vm it unknown -> running") != std::string::npos);
-  CHECK(tail.find("BROKEN") == std::string::npos);
+  CHECK(!tail.contains("BROKEN"));
 }
 
 std::size_t count(const std::string& text, const std::string& what) {
@@ -274,9 +273,9 @@ TEST_CASE("breaks: the controller is killed between destroy and start: the VM st
                                    "{kind: libvirtd_killed, host: wh, at: 11s, until: 20s}\n"
                                    "  - {kind: controller_killed, at: 20350ms, until: 23s}");
   INFO(tail);
-  CHECK(tail.find("-> restarting") != std::string::npos);
-  CHECK(tail.find("nemuri does not start it again") != std::string::npos);
-  CHECK(tail.find("BROKEN") == std::string::npos);
+  CHECK(tail.contains("-> restarting"));
+  CHECK(tail.contains("nemuri does not start it again"));
+  CHECK(!tail.contains("BROKEN"));
 }
 
 // If it is gone from its target, somebody may have ended it there. If it is gone from its source
@@ -295,11 +294,11 @@ TEST_CASE(
     const std::string tail = tail_of("postcopy", fault + killed);
     INFO(tail);
     CHECK(count(tail, "moving -> gone: no host has a complete copy") == 1);
-    CHECK(tail.find("BROKEN") == std::string::npos);
+    CHECK(!tail.contains("BROKEN"));
     const std::string anew = tail_of("postcopy, on_lost: restart", fault + killed);
     INFO(anew);
-    CHECK(anew.find(then) != std::string::npos);
-    CHECK(anew.find("BROKEN") == std::string::npos);
+    CHECK(anew.contains(then));
+    CHECK(!anew.contains("BROKEN"));
   }
 }
 
@@ -312,7 +311,7 @@ TEST_CASE("breaks: the controller is killed, then both ends die: told once, and 
                                    "  - {kind: controller_killed, at: 70s, until: 75s}");
   INFO(tail);
   CHECK(count(tail, "moving -> gone: no host has a complete copy") == 1);
-  CHECK(tail.find("started again") == std::string::npos);
+  CHECK(!tail.contains("started again"));
 }
 
 }  // namespace

@@ -37,7 +37,7 @@ std::string tail_with(const std::string& faults, Duration end = Duration{60'000}
 }
 
 bool has(const std::string& tail, const std::string& what) {
-  return tail.find(what) != std::string::npos;
+  return tail.contains(what);
 }
 
 TEST_CASE("faults: samples late or lost: their host is silent, and awake once they come again") {

@@ -14,5 +14,5 @@ TEST_CASE("checker: notices a host that gives more tickets than its limit") {
   run.emplace(scenario, experiments::SimulationOptions{.journal = false, .tail = lower_limits});
   run->run_until(reactor::Instant{scenario.length});
   REQUIRE_FALSE(run->checker().broken().empty());
-  CHECK(run->checker().broken().front().find("too many tickets") != std::string::npos);
+  CHECK(run->checker().broken().front().contains("too many tickets"));
 }

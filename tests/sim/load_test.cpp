@@ -93,16 +93,11 @@ TEST_CASE("scenario: groups: numbered from 0, VMs on their hosts in turn") {
 }
 
 TEST_CASE("scenario: groups: what does not fit together is a fault") {
-  CHECK(faults_of(with(kGroups, "\"vm{n}\"", "vm")).find("vms[1].count: is for a group") !=
-        std::string::npos);
-  CHECK(faults_of(with(kGroups, "count: 3, ", "")).find("vms[1].name: has {n} in it") !=
-        std::string::npos);
-  CHECK(faults_of(with(kGroups, "pm0", "wh1")).find("hosts[2].name: 'wh1' is given twice") !=
-        std::string::npos);
-  CHECK(faults_of(with(kGroups, "wh1]", "pm0]")).find("vms[1].on: 'pm0' begins asleep") !=
-        std::string::npos);
-  CHECK(faults_of(with(kGroups, "intensity", "dirty_mb_s: 1, intensity")).find("give either") !=
-        std::string::npos);
+  CHECK(faults_of(with(kGroups, "\"vm{n}\"", "vm")).contains("vms[1].count: is for a group"));
+  CHECK(faults_of(with(kGroups, "count: 3, ", "")).contains("vms[1].name: has {n} in it"));
+  CHECK(faults_of(with(kGroups, "pm0", "wh1")).contains("hosts[2].name: 'wh1' is given twice"));
+  CHECK(faults_of(with(kGroups, "wh1]", "pm0]")).contains("vms[1].on: 'pm0' begins asleep"));
+  CHECK(faults_of(with(kGroups, "intensity", "dirty_mb_s: 1, intensity")).contains("give either"));
 }
 
 TEST_CASE("scenario: rules name hosts and labels, and are checked as in conf.yaml") {
@@ -110,24 +105,20 @@ TEST_CASE("scenario: rules name hosts and labels, and are checked as in conf.yam
                            "conf: {rules: [{vms: [vm0], hosts: [fast, wh1]}]}";
   CHECK(scenario_of(text).settings.rules.at(0).hosts == std::vector<std::string>{"fast", "wh1"});
   CHECK(faults_of(with(text, "[fast]", "[slow]"))
-            .find("conf.rules[1].hosts: 'fast' is neither a host nor a label") !=
-        std::string::npos);
-  CHECK(faults_of(kGroups, {{"conf.rules", "none"}}).find("is not a list") != std::string::npos);
+            .contains("conf.rules[1].hosts: 'fast' is neither a host nor a label"));
+  CHECK(faults_of(kGroups, {{"conf.rules", "none"}}).contains("is not a list"));
 }
 
 TEST_CASE("scenario: random modes: what can't be is a fault") {
   const auto modes = [](const std::string& text) {
     return faults_of(with(kGroups, "active_share: 42%", text));
   };
-  CHECK(modes("active_from: 80%").find("vms[1].load.active_share: is missing") !=
-        std::string::npos);
-  CHECK(modes("active_share: 142%").find("142% is out of range") != std::string::npos);
-  CHECK(modes("active_share: 1%, active_to: 60%").find("whose end is below") != std::string::npos);
-  CHECK(modes("active_share: 1%, active_to: 160%").find("more than its vCPUs") !=
-        std::string::npos);
-  CHECK(modes("active_share: 1%, lasts_from: 0s").find("lasts_from: must be 1ms") !=
-        std::string::npos);
-  CHECK(modes("share: 1%").find("vms[1].load.share: unknown key") != std::string::npos);
+  CHECK(modes("active_from: 80%").contains("vms[1].load.active_share: is missing"));
+  CHECK(modes("active_share: 142%").contains("142% is out of range"));
+  CHECK(modes("active_share: 1%, active_to: 60%").contains("whose end is below"));
+  CHECK(modes("active_share: 1%, active_to: 160%").contains("more than its vCPUs"));
+  CHECK(modes("active_share: 1%, lasts_from: 0s").contains("lasts_from: must be 1ms"));
+  CHECK(modes("share: 1%").contains("vms[1].load.share: unknown key"));
 }
 
 TEST_CASE("scenario: a value set from outside: as if it stood in the file") {
@@ -149,13 +140,12 @@ TEST_CASE("scenario: a value set from outside: what is wrong with it is said of 
             .find("s: --set link.bandwith_mb_s=5: unknown key; did you mean 'bandwidth_mb_s'?") ==
         0);
   CHECK(set("link.bandwidth_mb_s", "five").find("s: --set link.bandwidth_mb_s=five: ") == 0);
-  CHECK(set("hosts.pm9.overhead", "1%").find("no entry of that list is named 'pm9'") !=
-        std::string::npos);
+  CHECK(set("hosts.pm9.overhead", "1%").contains("no entry of that list is named 'pm9'"));
   CHECK(set("hosts.pm0.overhead", "1").find("s: --set hosts.pm0.overhead=1: '1' has no unit") == 0);
   CHECK(set("lenght", "5s").find("s: --set lenght=5s: unknown key") == 0);
-  CHECK(set("hosts", "5").find("is not a single value") != std::string::npos);
-  CHECK(set("length.max", "5").find("there is nothing below '60s'") != std::string::npos);
-  CHECK(set("", "5").find("expected key=value") != std::string::npos);
+  CHECK(set("hosts", "5").contains("is not a single value"));
+  CHECK(set("length.max", "5").contains("there is nothing below '60s'"));
+  CHECK(set("", "5").contains("expected key=value"));
 }
 
 }  // namespace

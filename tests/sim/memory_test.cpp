@@ -56,7 +56,7 @@ struct Pool {
     run(1min);
     return sla().guests_short - before < 1s;
   }
-  bool said(const char* text) const { return tail.find(text) != std::string::npos; }
+  bool said(const char* text) const { return tail.contains(text); }
 
   Scenario scenario = std::get<Scenario>(read_scenario(kPool));
   std::string tail;

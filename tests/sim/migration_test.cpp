@@ -30,7 +30,7 @@ struct Pool final : experiments::Observer {
     sim.run_until(reactor::Instant{time});
     REQUIRE(sim.checker().broken().empty());
   }
-  bool said(const char* text) const { return tail.find(text) != std::string::npos; }
+  bool said(const char* text) const { return tail.contains(text); }
 
   std::string tail;
   std::vector<MigrationRecord> moves;

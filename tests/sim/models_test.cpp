@@ -94,9 +94,9 @@ TEST_CASE("scenario: faults: all at once, with line and column") {
   wrong.replace(wrong.find("length: 60s"), 11, "length: 60 ");
   const std::string faults = faults_of(wrong);
   INFO(faults);
-  CHECK(faults.find("s:2:9: length") != std::string::npos);
-  CHECK(faults.find("s:8:20: vms[1].on: 'six' is none of the hosts") != std::string::npos);
-  CHECK(faults.find("s:9:1: sed: unknown key; did you mean 'seed'?") != std::string::npos);
+  CHECK(faults.contains("s:2:9: length"));
+  CHECK(faults.contains("s:8:20: vms[1].on: 'six' is none of the hosts"));
+  CHECK(faults.contains("s:9:1: sed: unknown key; did you mean 'seed'?"));
 }
 
 TEST_CASE("migrator: postcopy: events in libvirt's order, the call returns after them") {

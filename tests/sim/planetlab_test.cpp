@@ -42,7 +42,7 @@ TEST_CASE("planetlab: without a trace: said how to give one") {
   const auto* faults = std::get_if<drivers::config::Faults>(&loaded);
   REQUIRE(faults);
   CHECK(faults->size() == 4);
-  CHECK(faults->front().message.find("--set trace=FILE.csv.gz") != std::string::npos);
+  CHECK(faults->front().message.contains("--set trace=FILE.csv.gz"));
 }
 
 }  // namespace

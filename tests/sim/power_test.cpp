@@ -128,15 +128,12 @@ TEST_CASE("scenario: watts: what is no power, or said twice, is a fault") {
     return faults_of(kHosts, "4GiB}", "4GiB, watts: " + watts + "}");
   };
   CHECK(with("{points: [86W, 89.4W]}") == "");
-  CHECK(with("{idle: 53}").find("hosts[1].watts.idle: '53' has no unit; expected a power") !=
-        std::string::npos);
-  CHECK(with("{points: [86W]}").find("hosts[1].watts.points: is not a list of powers") !=
-        std::string::npos);
-  CHECK(with("{points: [86W, -1W]}").find("-1W is out of range") != std::string::npos);
-  CHECK(with("{idle: 5W, points: [1W, 2W]}").find("give either") != std::string::npos);
-  CHECK(with("{sleeping: 7W}").find("hosts[1].watts.sleeping: unknown key") != std::string::npos);
-  CHECK(faults_of(kHosts, "12.5W", "12").find("switches[1].watts: '12' has no unit") !=
-        std::string::npos);
+  CHECK(with("{idle: 53}").contains("hosts[1].watts.idle: '53' has no unit; expected a power"));
+  CHECK(with("{points: [86W]}").contains("hosts[1].watts.points: is not a list of powers"));
+  CHECK(with("{points: [86W, -1W]}").contains("-1W is out of range"));
+  CHECK(with("{idle: 5W, points: [1W, 2W]}").contains("give either"));
+  CHECK(with("{sleeping: 7W}").contains("hosts[1].watts.sleeping: unknown key"));
+  CHECK(faults_of(kHosts, "12.5W", "12").contains("switches[1].watts: '12' has no unit"));
 }
 
 }  // namespace

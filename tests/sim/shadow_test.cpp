@@ -114,8 +114,8 @@ TEST_CASE("shadow: the tail has each move once, and none to a host without room"
   CAPTURE(dry.tail);
   CHECK(savings.migrations == 1);
   CHECK(std::ranges::count(dry.tail, '\n') == 2);
-  CHECK(dry.tail.find("dry run: nemuri would migrate it from h") != std::string::npos);
-  CHECK(dry.tail.find("dry run: nemuri would put it to sleep by suspend") != std::string::npos);
+  CHECK(dry.tail.contains("dry run: nemuri would migrate it from h"));
+  CHECK(dry.tail.contains("dry run: nemuri would put it to sleep by suspend"));
   CHECK(dry.limits() == "memory is the limit: the VMs need 2 hosts for it, but only 1 for CPU\n");
 }
 
@@ -139,7 +139,7 @@ TEST_CASE("shadow: it names the VMs and settings that keep hosts awake") {
     return dry.limits();
   };
   const auto has = [](const std::string& text, const char* part) {
-    CHECK_MESSAGE(text.find(part) != std::string::npos, text);
+    CHECK_MESSAGE(text.contains(part), text);
   };
   has(limits("{exclude: [vm1, vm2]}"), "VM vm2 keeps h2 awake: left alone");
   has(limits("{rules: [{vms: [vm1], hosts: [h1]}, {vms: [vm2], hosts: [h2]}]}"),

@@ -47,7 +47,7 @@ class Run {
     const World& world = run_.models().world();
     return world.look(*world.find(actors::HostId{host}), 0);
   }
-  bool says(const std::string& text) const { return tail.find(text) != std::string::npos; }
+  bool says(const std::string& text) const { return tail.contains(text); }
   bool well() const { return !says("BROKEN") && !says("WRONG"); }
 
   std::string tail;

@@ -75,7 +75,7 @@ TEST_CASE("trace: what is wrong: file, line, column and what was expected") {
   CHECK(bitbrains("2,4,2926\n") == "f:1: has 3 columns; expected name,cores,MHz,RAM_MB" + values);
   CHECK(bitbrains("2,0,2926,1,5\n") == "f:1: column 2 is '0'; expected a number of cores");
   CHECK(bitbrains("2,1,2926,0,5\n") == "f:1: column 4 is '0'; expected RAM in MB");
-  CHECK(bitbrains("2,1,2926,1,10001\n").find("column 5 is '10001'") != std::string::npos);
+  CHECK(bitbrains("2,1,2926,1,10001\n").contains("column 5 is '10001'"));
 }
 
 TEST_CASE("trace: as a spreadsheet saves it") {
@@ -106,9 +106,8 @@ TEST_CASE("scenario: a trace: a VM gets the row with its name") {
   CHECK(load_of("{name: mail" + rest + "}}") == 220);
   CHECK(load_of("{name: \"n{n}\", count: 2" + rest + "}}") == 330);
   CHECK(load_of("{name: dns" + rest + ", row: 2}}") == 220);
-  CHECK(faults_of("{name: dns" + rest + "}}").find("has no row 'dns'") != std::string::npos);
-  CHECK(faults_of("{name: mail" + rest + ", every: 45s}}").find("ends after 45s") !=
-        std::string::npos);
+  CHECK(faults_of("{name: dns" + rest + "}}").contains("has no row 'dns'"));
+  CHECK(faults_of("{name: mail" + rest + ", every: 45s}}").contains("ends after 45s"));
 }
 
 TEST_CASE("scenario: what would be dropped, wrong or too large is a fault") {
@@ -116,9 +115,9 @@ TEST_CASE("scenario: what would be dropped, wrong or too large is a fault") {
   REQUIRE(faults_of(vm + "\nconf:\n# dry_run: true") == "");
   CHECK(faults_of(vm + "\n---\nseed: 5").starts_with("s:7:1: has a second document"));
   CHECK(tests::faults_of(scenario_with(vm), {{"hosts.wh.watts.full", "40W"}})
-            .find("idle power above its full power") != std::string::npos);
+            .contains("idle power above its full power"));
   CHECK(faults_of(vm + "\n  - {name: \"x{n}\", count: 1000000, on: wh, memory: 1GiB, load: []}")
-            .find("at most 1 000 000 VMs") != std::string::npos);
+            .contains("at most 1 000 000 VMs"));
 }
 
 TEST_CASE("packed file: what is plain, is cut off, or is not there") {
@@ -181,16 +180,15 @@ TEST_CASE("scenario: a trace: faults name the trace's line too") {
   CHECK(faults_of("{name: \"vm{n}\", on: wh, memory: 1GiB, load: {trace: " + path + "}}") ==
         "s:6:49: vms[1].load: " + path +
             ":2: column 2 is 'x'; expected a number of percent, 0 to 100\n");
-  CHECK(faults_of("{name: vm, on: wh, memory: 1GiB, load: {part: 1/4}}").find("names no file") !=
-        std::string::npos);
+  CHECK(faults_of("{name: vm, on: wh, memory: 1GiB, load: {part: 1/4}}").contains("names no file"));
   CHECK(faults_of("{name: vm, on: wh, memory: 1GiB, load: {part: 5/4}}")
-            .find("'5/4' is not a part") != std::string::npos);
+            .contains("'5/4' is not a part"));
   folder.packed("a,10\n");
   const std::string begin = "{name: vm, on: wh, memory: 1GiB, load: {trace: " + path;
   CHECK(faults_of(begin + "}}") == "");
-  CHECK(faults_of(begin + ", row: 2}}").find("not there: the trace has 1") != std::string::npos);
-  CHECK(faults_of("{name: vm, on: wh, load: {trace: " + path + "}}").find("memory: is missing") !=
-        std::string::npos);
+  CHECK(faults_of(begin + ", row: 2}}").contains("not there: the trace has 1"));
+  CHECK(
+      faults_of("{name: vm, on: wh, load: {trace: " + path + "}}").contains("memory: is missing"));
 }
 
 TEST_CASE("scenario: a trace set from outside is the one that loads follow") {

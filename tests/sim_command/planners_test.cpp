@@ -158,8 +158,8 @@ TEST_CASE("comparison: only a policy that is better in all three figures gets th
   const std::string table = tools::sim::table_of_policies(
       {row("pack", 5, 5, 5), row("hungry", 6, 4, 4), row("slow", 4, 6, 4), row("restless", 4, 4, 6),
        row("better", 4, 4, 4)});
-  CHECK(table.find("\nbetter *") != table.npos);
-  CHECK(table.find("\n* beats pack") != table.npos);
+  CHECK(table.contains("\nbetter *"));
+  CHECK(table.contains("\n* beats pack"));
   CHECK(std::ranges::count(table, '*') == 2);
 }
 

@@ -81,7 +81,7 @@ TEST_CASE("sim: a run leaves a table, a summary, its seconds, a journal and a re
   CHECK(ended.errors == "");
   for (const char* word : {"no consolidation", "ideal", "postcopy", "energy (Ws)", "saved (%)",
                            "SLATAH (%)", "PDM (%)"})
-    CHECK(ended.out.find(word) != std::string::npos);
+    CHECK(ended.out.contains(word));
   const Json runs = workspace.runs("result");
   REQUIRE(runs.size() == 1);
   const std::vector<std::string> keys{"seed",
@@ -121,7 +121,7 @@ TEST_CASE("sim: a run leaves a table, a summary, its seconds, a journal and a re
   CHECK(std::ranges::count(seconds, '\n') == 122);
   CHECK(seconds.substr(0, seconds.find('\n')) ==
         "t_s,hosts_on,watts,load_cores,lost_cpu_s,migrations");
-  CHECK(workspace.read("result/report.html").find("</html>") != std::string::npos);
+  CHECK(workspace.read("result/report.html").contains("</html>"));
 }
 
 TEST_CASE("sim: `nemuri replay` agrees with the journal") {
@@ -131,8 +131,8 @@ TEST_CASE("sim: `nemuri replay` agrees with the journal") {
   const Ended replay = workspace.run("replay --file result/journal.ndjson");
   INFO(replay.errors << replay.out);
   CHECK(replay.code == 0);
-  CHECK(replay.out.find("identical") != std::string::npos);
-  CHECK(replay.out.find("skipped") == std::string::npos);
+  CHECK(replay.out.contains("identical"));
+  CHECK(!replay.out.contains("skipped"));
 }
 
 struct WhatIf {
@@ -173,11 +173,11 @@ TEST_CASE("sim: a recorded run with other settings") {
   const Ended ended = workspace.run(what_if + " --set window=5s --set migration.mode=precopy");
   INFO(ended.out << ended.errors);
   CHECK(ended.code == 0);
-  CHECK(ended.out.find("simulated with yours") != std::string::npos);
+  CHECK(ended.out.contains("simulated with yours"));
   const Ended never = workspace.run(what_if + " --set 'exclude=[busy, calm]'");
   INFO(never.out << never.errors);
-  CHECK(never.out.find("Moves that your settings would not make: 2") != std::string::npos);
-  CHECK(never.out.find("busy  wh -> ") != std::string::npos);
+  CHECK(never.out.contains("Moves that your settings would not make: 2"));
+  CHECK(never.out.contains("busy  wh -> "));
   const Ended wrong = workspace.run(what_if + " --set windw=5s");
   CHECK(wrong.code == 2);
   CHECK(wrong.out.empty());
@@ -200,9 +200,9 @@ vms:
   std::istringstream tail{workspace.run("replay --file result/journal.ndjson --tail").out};
   std::string tickets, moves;
   for (std::string line; std::getline(tail, line);) {
-    const char* vm = line.find(" big ") != std::string::npos ? "big " : "small ";
-    if (line.find("pending -> waiting") != std::string::npos) tickets += vm;
-    if (line.find("waiting -> moving") != std::string::npos) moves += vm;
+    const char* vm = line.contains(" big ") ? "big " : "small ";
+    if (line.contains("pending -> waiting")) tickets += vm;
+    if (line.contains("waiting -> moving")) moves += vm;
   }
   CHECK(tickets == "big small ");
   CHECK(moves == tickets);
@@ -248,9 +248,9 @@ TEST_CASE("replay: a difference is shown with its surroundings, and without cont
   workspace.write("changed.ndjson", journal);
   const Ended ended = workspace.run("replay --file changed.ndjson");
   CHECK(ended.code == 1);
-  CHECK(ended.out.find("state differs") != std::string::npos);
-  CHECK(ended.out.find("2Jcalm") != std::string::npos);
-  CHECK(ended.out.find("\u009b") == std::string::npos);
+  CHECK(ended.out.contains("state differs"));
+  CHECK(ended.out.contains("2Jcalm"));
+  CHECK(!ended.out.contains("\u009b"));
 }
 
 TEST_CASE("replay: --tail --vm UUID does not show a VM that has this UUID as its name") {
@@ -263,7 +263,7 @@ TEST_CASE("replay: --tail --vm UUID does not show a VM that has this UUID as its
     journal.replace(at, 4, uuid);
   workspace.write("changed.ndjson", journal);
   const std::string tail = "replay --file changed.ndjson --tail --vm ";
-  CHECK(workspace.run(tail + "busy").out.find("found on wh") != std::string::npos);
+  CHECK(workspace.run(tail + "busy").out.contains("found on wh"));
   CHECK(workspace.run(tail + uuid).out.empty());
 }
 
@@ -273,7 +273,7 @@ TEST_CASE("replay: a VM without CPUs can be simulated") {
   REQUIRE(workspace.run("sim small.yaml --set length=30s --out result").code == 0);
   std::string journal = workspace.read("result/journal.ndjson");
   const std::string one = R"(vcpus\":1)";
-  REQUIRE(journal.find(one) != std::string::npos);
+  REQUIRE(journal.contains(one));
   for (auto at = journal.find(one); at != std::string::npos; at = journal.find(one, at))
     journal[at + one.size() - 1] = '0';
   workspace.write("changed.ndjson", journal);
@@ -291,7 +291,7 @@ TEST_CASE("sim: a folder that cannot be made is named in the error") {
   const Workspace workspace;
   workspace.write("small.yaml", kSmall);
   CHECK(workspace.run("sim small.yaml --out small.yaml/x")
-            .errors.find("small.yaml/x: can't be made") != std::string::npos);
+            .errors.contains("small.yaml/x: can't be made"));
 }
 
 TEST_CASE("sim: many seeds: rows in their order, the same whatever --jobs") {
@@ -316,7 +316,7 @@ TEST_CASE("sim: many seeds: rows in their order, the same whatever --jobs") {
   CHECK(runs[4]["seed"] == 2);
   CHECK(workspace.has("alone/runs/4-postcopy/journal.ndjson"));
   CHECK(workspace.has("alone/runs/4-none/seconds.csv"));
-  CHECK(alone.out.find("10-90 %") != std::string::npos);
+  CHECK(alone.out.contains("10-90 %"));
 }
 
 TEST_CASE("sim: --policy all: one table, a summary and a chart of all policies") {
@@ -330,15 +330,15 @@ TEST_CASE("sim: --policy all: one table, a summary and a chart of all policies")
   for (const Json& run : runs) {
     const std::string policy = run["policy"];
     CAPTURE(policy);
-    CHECK(ended.out.find("\n" + policy + " ") != std::string::npos);
-    CHECK(workspace.read("result/comparison.svg").find(">" + policy + ",") != std::string::npos);
+    CHECK(ended.out.contains("\n" + policy + " "));
+    CHECK(workspace.read("result/comparison.svg").contains(">" + policy + ","));
     REQUIRE(workspace.run("sim small.yaml --force --out one --policy " + policy).code == 0);
     CHECK(workspace.runs("one")[0] == run);
     CHECK(workspace.has("one/journal.ndjson") == (policy == "pack" || policy == "paper2011"));
   }
   const Ended no_roles = workspace.run("sim small.yaml --policy all --set hosts.wh.role=server");
   CHECK(no_roles.code == 0);
-  CHECK(no_roles.out.find("paper2011") == std::string::npos);
+  CHECK(!no_roles.out.contains("paper2011"));
 }
 
 TEST_CASE("sim: without its solver, entropy is refused or left out; a broken solver is an error") {
@@ -346,15 +346,15 @@ TEST_CASE("sim: without its solver, entropy is refused or left out; a broken sol
   workspace.write("small.yaml", kSmall);
   const Ended alone = workspace.run("sim small.yaml --policy entropy", "PATH=$PWD");
   CHECK(alone.code == 2);
-  CHECK(alone.errors.find("apt install coinor-cbc") != std::string::npos);
+  CHECK(alone.errors.contains("apt install coinor-cbc"));
   const Ended all = workspace.run("sim small.yaml --policy all --out result", "PATH=$PWD");
   CHECK(all.code == 0);
-  CHECK(all.out.find("entropy is left out") != std::string::npos);
+  CHECK(all.out.contains("entropy is left out"));
   CHECK(workspace.runs("result").size() == 8);
   const Ended broken =
       workspace.run("sim small.yaml --policy entropy", "ln -s /bin/true cbc && PATH=$PWD");
   CHECK(broken.code == 1);
-  CHECK(broken.errors.find("gave no answer") != std::string::npos);
+  CHECK(broken.errors.contains("gave no answer"));
 }
 
 TEST_CASE("sim: --no-journal changes nothing but the journal") {
@@ -374,7 +374,7 @@ TEST_CASE("sim: a result is replaced with --force only") {
   const std::string before = workspace.read("result/summary.json");
   const Ended refused = workspace.run("sim small.yaml --seed 9 --out result");
   CHECK(refused.code == 2);
-  CHECK(refused.errors.find("--force") != std::string::npos);
+  CHECK(refused.errors.contains("--force"));
   CHECK(workspace.read("result/summary.json") == before);
   REQUIRE(workspace.run("sim small.yaml --seed 9 --out result --force").code == 0);
   CHECK(workspace.runs("result")[0]["seed"] == 9);
@@ -402,7 +402,7 @@ TEST_CASE("sim: wrong options: said with what would be right, and nothing is run
     const Ended ended = workspace.run("sim " + words + " --out result");
     INFO(words << ": " << ended.errors);
     CHECK(ended.code == 2);
-    CHECK((ended.errors + ended.out).find(said) != std::string::npos);
+    CHECK((ended.errors + ended.out).contains(said));
     CHECK(!workspace.has("result"));
   };
   refused("missing.yaml", "cannot be read");
@@ -424,11 +424,10 @@ TEST_CASE("sim: --set changes a value of the scenario; a wrong one is a fault") 
       workspace.run("sim small.yaml --set link.downtime=150ms --set length=100s --out r").code ==
       0);
   CHECK(workspace.runs("r")[0]["downtime_ms_p99"] == 150);
-  CHECK(workspace.run("sim small.yaml --set link.downtime").errors.find("KEY=VALUE") !=
-        std::string::npos);
+  CHECK(workspace.run("sim small.yaml --set link.downtime").errors.contains("KEY=VALUE"));
   const Ended unknown = workspace.run("sim small.yaml --set link.colour=red");
   CHECK(unknown.code == 2);
-  CHECK(unknown.errors.find("link.colour") != std::string::npos);
+  CHECK(unknown.errors.contains("link.colour"));
 }
 
 TEST_CASE("sim: --chaos needs no scenario, and repeats itself") {
@@ -439,7 +438,7 @@ TEST_CASE("sim: --chaos needs no scenario, and repeats itself") {
   CHECK(once.out == workspace.run("sim --chaos 0 --seeds 1..3 --jobs 1").out);
   const Ended refused = workspace.run("sim --chaos 0 --set length=10s");
   CHECK(refused.code == 2);
-  CHECK(refused.errors.find("--set is for scenarios") != std::string::npos);
+  CHECK(refused.errors.contains("--set is for scenarios"));
 }
 
 TEST_CASE("sim: --chaos on a scenario: its pool and load, faults by seed, and calm after them") {
@@ -469,7 +468,7 @@ TEST_CASE("sim: --chaos: what does not settle is said, with the command that rep
   workspace.write("small.yaml", kSmall);
   const Ended ended = workspace.run("sim small.yaml --chaos 0 --set hosts.s1.suspend_takes=3h");
   CHECK(ended.code == 1);
-  CHECK(ended.errors.find("again: nemuri sim small.yaml --chaos 0 --seed 5") != std::string::npos);
+  CHECK(ended.errors.contains("again: nemuri sim small.yaml --chaos 0 --seed 5"));
 }
 
 TEST_CASE("sim: --out that can't be a folder is refused before anything runs") {
@@ -478,7 +477,7 @@ TEST_CASE("sim: --out that can't be a folder is refused before anything runs") {
   workspace.write("file", "");
   const Ended ended = workspace.run("sim small.yaml --out file");
   CHECK(ended.code == 2);
-  CHECK(ended.errors.find("is not a folder") != std::string::npos);
+  CHECK(ended.errors.contains("is not a folder"));
 }
 
 TEST_CASE("sim: a folder stands for the scenario.yaml in it") {

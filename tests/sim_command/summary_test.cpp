@@ -74,8 +74,8 @@ TEST_CASE("table: the paper's figures stand under ours, for the kinds that it ha
                                     {{RunKind::none, 390'175}, {RunKind::postcopy, 344'204}});
   CHECK(text.find("no consolidation") < text.find("390175"));
   CHECK(text.find("postcopy") < text.find("344204"));
-  CHECK(text.find("11.8") != std::string::npos);
-  CHECK(text.find("10-90 %") == std::string::npos);
+  CHECK(text.contains("11.8"));
+  CHECK(!text.contains("10-90 %"));
 }
 
 TEST_CASE("in order: results stand by their place, whatever ends first; each piece once") {

@@ -93,7 +93,7 @@ TEST_CASE("stored: each row that cannot be read is reported, and moves to a copy
       INFO(row.key, " ", text);
       const auto found = tables::find_unreadable({{row.table, {{row.key, text}}}}, {}, {});
       REQUIRE(found.reports.size() == 1);
-      CHECK(found.reports[0].find("damaged:" + found.writes.at(0).key) != std::string::npos);
+      CHECK(found.reports[0].contains("damaged:" + found.writes.at(0).key));
       CHECK(found.writes.at(0).table == Table::damaged);
       CHECK(found.writes.at(0).text == text);
       CHECK(found.writes.at(1).key == row.key);

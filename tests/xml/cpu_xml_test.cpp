@@ -22,7 +22,7 @@ TEST_CASE("CPU XML: a required feature can be left out, and the disabled ones st
   CHECK(required_features(running("")) == Names{"ht", "md-clear"});
   const auto fewer = with_features(running(""), {"md-clear"});
   CHECK(required_features(fewer) == Names{"md-clear"});
-  CHECK(fewer.xml.find("hle") != std::string::npos);
+  CHECK(fewer.xml.contains("hle"));
   CHECK(model_name(fewer) == "Broadwell");
   CHECK(fewer.id != with_features(running(""), {"ht"}).id);
 }

@@ -171,7 +171,7 @@ TEST_CASE("domain XML: CPUs: equal ones have one id, others another") {
   const auto one = read_domain(domain(milan)), same = read_domain(domain("<devices/>" + milan));
   const auto other = read_domain(domain("<cpu mode='custom'><model>EPYC-Rome</model></cpu>"));
   REQUIRE(one->cpu);
-  CHECK(one->cpu->xml.find("EPYC-Milan") != std::string::npos);
+  CHECK(one->cpu->xml.contains("EPYC-Milan"));
   CHECK_FALSE(one->cpu->of_host);
   CHECK(one->requirements.cpu == one->cpu->id);
   CHECK(one->cpu->id == same->cpu->id);

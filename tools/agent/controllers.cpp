@@ -48,7 +48,7 @@ void Controllers::learn(drivers::redis::Connection& connection) {
                      [this, &connection](const auto& reply) {
                        if (!reply.ok()) return;
                        const std::string& said = reply.value().text;
-                       const bool is_single = said.find(',') == std::string::npos;
+                       const bool is_single = !said.contains(',');
                        const std::string list = is_single ? to_string(connection.server()) : said;
                        if (std::exchange(visited_, list) != list)
                          visit(connection.endpoint(), is_single ? "" : list);

@@ -16,7 +16,7 @@ namespace {
 // The file lists the numbers of the CPU's features. 0x9F is X86_FEATURE_HYPERVISOR.
 bool is_real_x86(const std::string& cpus) {
   const std::string alias = first_word(cpus + "/modalias");
-  return alias.starts_with("cpu:type:x86") && alias.find(",009F") == std::string::npos;
+  return alias.starts_with("cpu:type:x86") && !alias.contains(",009F");
 }
 
 void read_frequency(const std::string& folder, actors::ports::CpuPower& into) {

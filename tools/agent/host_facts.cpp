@@ -47,7 +47,7 @@ constexpr std::array kRedisServers{"redis-server"sv, "redis-sentinel"sv, "valkey
 // Redis shows its address in its title. Debian's default server listens only on loopback.
 bool serves_others(const std::filesystem::path& process) {
   const std::string title = read_file(process / "cmdline").value_or("");
-  const auto has = [&](const char* part) { return title.find(part) != std::string::npos; };
+  const auto has = [&](const char* part) { return title.contains(part); };
   return has(":") && !has(" 127.") && !has(" ::1:") && !has("unixsocket");
 }
 
@@ -81,8 +81,7 @@ bool is_of_ordinary_user(const std::filesystem::path& process) {
   next_word(ids);
   if (is_system_account(actors::to_number(next_word(ids)).value_or(0))) return false;
   const std::string cgroups = read_file(process / "cgroup").value_or("");
-  const bool is_managed =
-      !cgroups.ends_with("0::/\n") && cgroups.find(":/user.slice/") == cgroups.npos;
+  const bool is_managed = !cgroups.ends_with("0::/\n") && !cgroups.contains(":/user.slice/");
   return !is_managed || read_number(process / "loginuid").value_or(kNoLogin) != kNoLogin;
 }
 

@@ -30,8 +30,7 @@ bool join_pages(const ProcessPages& process, std::uint64_t address) {
 // MADV_COLLAPSE itself ignores this setting.
 bool allows_huge_pages(const std::string& sys) {
   const auto setting = read_file(sys + "/kernel/mm/transparent_hugepage/enabled");
-  return setting && setting->find("[never]") == std::string::npos &&
-         sysconf(_SC_PAGESIZE) == kSmallPage;
+  return setting && !setting->contains("[never]") && sysconf(_SC_PAGESIZE) == kSmallPage;
 }
 
 // A postcopy maps each page of zeros to one shared page, and a real guest has some of those in most

@@ -160,7 +160,7 @@ std::optional<std::uint64_t> socket_inode(std::string_view link) {
 // A pid file may be old. So this checks that the command line of the process has the VM's UUID.
 bool runs(const std::string& process, const actors::VmId& vm) {
   const auto words = read_file(process + "/cmdline");
-  return words && words->find('\0' + vm.text() + '\0') != std::string::npos;
+  return words && words->contains('\0' + vm.text() + '\0');
 }
 
 }  // namespace

@@ -82,7 +82,7 @@ struct QemuProcess {
   QemuProcess(const AgentSettings& settings, const std::string& name) {
     const std::string pid_file = settings.pid_folder + '/' + name + ".pid";
     const auto status = read_file(settings.pid_folder + '/' + name + ".xml");
-    is_tainted = status && status->find(kTainted) != std::string::npos;
+    is_tainted = status && status->contains(kTainted);
     struct stat state{};
     if (stat(pid_file.c_str(), &state) != 0) return;
     began = std::chrono::seconds{state.st_mtime};
@@ -100,7 +100,7 @@ struct QemuProcess {
     if (!image.file) return image.status.condition == Condition::missing;
     const std::string inode = "\nino:\t" + std::to_string(image.file->inode) + '\n';
     return std::ranges::none_of(open_files, [&](const auto& one) {
-      return one.first == image.file->path || one.second.find(inode) != std::string::npos;
+      return one.first == image.file->path || one.second.contains(inode);
     });
   }
 
@@ -121,7 +121,7 @@ std::vector<std::string> exclusive_disks(const std::string& xml,
     if (!disk.writable || disk.shareable || status.identity.empty() || is_local(status.condition) ||
         !std::ranges::binary_search(images, disk))
       continue;
-    const bool by_inode = status.identity.find(" inode ") != std::string::npos;
+    const bool by_inode = status.identity.contains(" inode ");
     out.push_back(by_inode ? disk.id.substr(disk.id.rfind('/') + 1) + ", " + status.identity
                            : status.identity);
   }

@@ -57,7 +57,7 @@ std::vector<SysPath> lowest_interfaces(const std::string& sys) {
 bool is_lowest_disk(const SysPath& disk) {
   std::error_code error;
   const std::string place = std::filesystem::read_symlink(disk, error);
-  return is_hardware(disk) && place.find("/nvme-subsystem/") == place.npos;
+  return is_hardware(disk) && !place.contains("/nvme-subsystem/");
 }
 
 std::optional<Io> interface_bytes(const SysPath& interface) {

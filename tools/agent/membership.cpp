@@ -98,7 +98,7 @@ drivers::PkiFiles without_superseded(drivers::PkiFiles files) {
 Result<Unit> install(const drivers::PkiFiles& certificates, const drivers::AccessList& access) {
   for (const drivers::PkiFiles& files : {without_superseded(certificates), access.files})
     for (const auto& [name, text] : files)
-      if (name.find('/') == name.npos && read_file(pki_file(name)) != text)
+      if (!name.contains('/') && read_file(pki_file(name)) != text)
         if (auto done = drivers::os::write_private_file(pki_file(name), text); !done.ok())
           return done;
   if (auto done = renew_migration_keys(); !done.ok()) return done;

@@ -29,7 +29,7 @@ constexpr const char* kTestResult = "qemu-tls";
 std::string priority_of_qemu() {
   const std::string lens =
       read_file(path_of("/usr/share/augeas/lenses/libvirtd_qemu.aug")).value_or("");
-  if (lens.find("migrate_tls_priority") == std::string::npos) return default_priority();
+  if (!lens.contains("migrate_tls_priority")) return default_priority();
   const std::string settings = read_file(path_of("/etc/libvirt/qemu.conf")).value_or("");
   for (const std::string_view key : {"migrate_tls_priority", "default_tls_priority"})
     for (std::string_view rest = settings; !rest.empty();) {
@@ -120,8 +120,7 @@ std::optional<actors::ports::MigrationTls> tested_migration_tls() {
 }
 
 bool has_migration_certificates() {
-  return read_file(pki_file("installed")).value_or("").find("/qemu/server-cert.pem") !=
-         std::string::npos;
+  return read_file(pki_file("installed")).value_or("").contains("/qemu/server-cert.pem");
 }
 
 }  // namespace tools::agent

@@ -66,8 +66,7 @@ std::vector<std::string> declared_shared(std::string_view conf) {
 bool lacks_locks(const Mount& mount) {
   const std::string local = mount.option("local_lock");
   const bool is_before_nfs4 = mount.type == "nfs" && !mount.option("vers").starts_with('4');
-  return is_before_nfs4 || local == "all" || local == "posix" ||
-         mount.options.find(",nobrl,") != std::string::npos;
+  return is_before_nfs4 || local == "all" || local == "posix" || mount.options.contains(",nobrl,");
 }
 
 }  // namespace

@@ -15,7 +15,7 @@ struct Mount {
   std::string source;   ///< such as "nas:/export"
   std::string options;  ///< of the mount and of its file system, with a comma before and after each
 
-  bool is_read_only() const { return options.find(",ro,") != options.npos; }
+  bool is_read_only() const { return options.contains(",ro,"); }
   /// The value of an option `name=value`. Empty: there is none.
   std::string option(const std::string& name) const;
 };

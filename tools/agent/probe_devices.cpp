@@ -38,8 +38,7 @@ struct Stack {
 bool is_on_san(const std::string& device) {
   constexpr std::array kTransports{"/session",       "/rport-", "/end_device-", "/nvme-subsystem/",
                                    "/nvme-fabrics/", "/rbd/",   "/virtio"};
-  return std::ranges::any_of(kTransports,
-                             [&](const char* part) { return device.find(part) != device.npos; });
+  return std::ranges::any_of(kTransports, [&](const char* part) { return device.contains(part); });
 }
 
 std::string lun_id(const std::string& device) {
@@ -136,8 +135,7 @@ Probed probe_block_device(const AgentSettings& settings, dev_t device, bool writ
 // A bridge of Open vSwitch forwards even if its own interface is down, and /sys lacks its ports.
 Probed probe_interface(const AgentSettings& settings, const std::string& name) {
   const std::string all = settings.sys + "/class/net/", interface = all + name;
-  if (name.find('/') != name.npos || !is_there(interface + "/ifindex"))
-    return found(Condition::missing);
+  if (name.contains('/') || !is_there(interface + "/ifindex")) return found(Condition::missing);
   if (is_there(interface + "/bridge")) return probe_bridge(interface);
   const bool may_be_ovs = is_there(all + "ovs-system") && !is_there(interface + "/device");
   if (may_be_ovs || read_number(interface + "/carrier") == 1) return {};

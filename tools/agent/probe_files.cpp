@@ -137,7 +137,7 @@ bool caches_length(const AgentSettings& settings, const Mount& mount) {
     return layer.ends_with("-md-cache") &&
            first_word(layers + layer + "/options/pass-through") != "true";
   };
-  return state.find("attribute_timeout = 0.000000") == state.npos ||
+  return !state.contains("attribute_timeout = 0.000000") ||
          std::ranges::any_of(names_in(layers), caches);
 }
 

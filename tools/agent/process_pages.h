@@ -29,7 +29,7 @@ struct Mapping {
   /// The part that could be huge pages. It may be empty.
   AddressRange aligned() const;
   /// `flag` has two letters; see VmFlags in proc(5).
-  bool has_flag(const std::string& flag) const { return flags.find(' ' + flag) != flags.npos; }
+  bool has_flag(const std::string& flag) const { return flags.contains(' ' + flag); }
 };
 std::vector<Mapping> mappings_of(const std::string& proc, std::int64_t pid);
 

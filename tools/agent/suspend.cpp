@@ -50,10 +50,10 @@ Failure why_no_s3(const std::string& power) {
 Failure select_deep(const std::string& power) {
   if (auto failure = why_no_s3(power)) return failure;
   const std::string path = power + "/mem_sleep";
-  if (read_file(path).value_or("[deep]").find("[deep]") != std::string::npos) return std::nullopt;
+  if (read_file(path).value_or("[deep]").contains("[deep]")) return std::nullopt;
   if (auto failure = write_file(path, "deep")) return failure;
   const std::string now = read_file(path).value_or("");
-  if (now.find("[deep]") != std::string::npos) return std::nullopt;
+  if (now.contains("[deep]")) return std::nullopt;
   return path + " has " + shown(now) + " after deep was written into it";
 }
 
@@ -212,8 +212,8 @@ bool Logind::is_going_down() {
 // pass. It counts, because GNOME uses it against automatic sleep (systemd-inhibit(1), --mode).
 Failure blocked_by(sd_bus_message* inhibitors, SleepMode sleep) {
   const auto blocks = [&](const std::string& kinds) {
-    return kinds.find(":sleep:") != kinds.npos ||
-           (sleep != SleepMode::suspend && kinds.find(":shutdown:") != kinds.npos);
+    return kinds.contains(":sleep:") ||
+           (sleep != SleepMode::suspend && kinds.contains(":shutdown:"));
   };
   const char *what = "", *who = "", *why = "", *mode = "";
   std::uint32_t user = 0, process = 0;

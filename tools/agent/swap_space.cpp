@@ -55,8 +55,7 @@ bool is_on_network(const path& disk) {
     const std::string transport = first_word(disk / "device" / controller / "transport");
     return !transport.empty() && transport != "pcie";
   };
-  const bool is_iscsi_or_fc =
-      folder.find("/session") != folder.npos || folder.find("/rport-") != folder.npos;
+  const bool is_iscsi_or_fc = folder.contains("/session") || folder.contains("/rport-");
   return is_iscsi_or_fc || name.starts_with("nbd") || name.starts_with("rbd") ||
          has_transport(".") || std::ranges::any_of(names_in(disk / "device"), has_transport);
 }

@@ -72,8 +72,7 @@ Probed probe_guest(const std::string& uri, const actors::VmId& vm) {
   if (!is_refusal_of_guest(virGetLastErrorCode())) return found(Condition::timeout);
   const auto status = drivers::take_text(virDomainQemuAgentCommand(
       domain.get(), R"({"execute":"guest-fsfreeze-status"})", kTimeoutS, 0));
-  return found(status && status->find("frozen") != std::string::npos ? Condition::read_only
-                                                                     : Condition::ok);
+  return found(status && status->contains("frozen") ? Condition::read_only : Condition::ok);
 }
 
 }  // namespace

@@ -53,7 +53,7 @@ bool is_program(const std::filesystem::path& file) {
 
 // Searches the program as execvp(3) does.
 bool can_run(const std::string& program) {
-  if (program.find('/') != std::string::npos) return is_program(program);
+  if (program.contains('/')) return is_program(program);
   const char* path = std::getenv("PATH");
   std::istringstream folders{path != nullptr ? path : "/bin:/usr/bin"};
   for (std::string folder; std::getline(folders, folder, ':');)

@@ -33,7 +33,7 @@ namespace {
 reactor::Result<doctor::Subjects> read_subjects(const std::vector<std::string>& words) {
   doctor::Subjects out;
   for (const std::string& word : words) {
-    if (!word.ends_with(".xml") && word.find('/') == word.npos) {
+    if (!word.ends_with(".xml") && !word.contains('/')) {
       out.running.push_back(word);
       continue;
     }

@@ -21,13 +21,13 @@ namespace fs = std::filesystem;
 // These functions return the length of the part of a text that is whole.
 
 std::size_t if_text(std::string_view text) {
-  return text.find('\0') == text.npos ? text.size() : 0;
+  return text.contains('\0') ? 0 : text.size();
 }
 std::size_t if_ends_with(std::string_view text, std::string_view end) {
   return text.substr(0, text.find_last_not_of('\n') + 1).ends_with(end) ? if_text(text) : 0;
 }
 std::size_t if_pem(std::string_view text) {
-  return text.find("-----END ") == text.npos ? 0 : if_ends_with(text, "-----");
+  return text.contains("-----END ") ? if_ends_with(text, "-----") : 0;
 }
 std::size_t if_key_and_certificate(std::string_view text) {
   return if_ends_with(text, "-----END CERTIFICATE-----");

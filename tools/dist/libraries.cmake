@@ -16,6 +16,9 @@ if(NOT CMAKE_BUILD_TYPE STREQUAL "Release")
   return()
 endif()
 
+# The hosts' libstdc++ is older than the compiler's.
+string(APPEND CMAKE_EXE_LINKER_FLAGS_RELEASE " -static-libstdc++ -static-libgcc")
+
 # These change their ABI, or some systems lack them. Their licences ask only for a notice (install.cmake).
 # libvirt, GnuTLS, libsystemd and libmicrohttpd have the LGPL, and stay shared.
 set(FMT_FLAG -DFMT_HEADER_ONLY -DSPDLOG_FMT_EXTERNAL)
@@ -38,5 +41,3 @@ add_library(curl_names SHARED ${CMAKE_BINARY_DIR}/curl_names.cpp)
 set_target_properties(curl_names PROPERTIES OUTPUT_NAME curl SOVERSION 4 LIBRARY_OUTPUT_DIRECTORY curl_names)
 set(CMAKE_SKIP_RPATH ON)
 with(curl curl_names)
-
-set(OLD_LIBSTDCXX tools/dist/old_libstdcxx.cpp)

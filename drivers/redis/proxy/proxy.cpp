@@ -30,7 +30,7 @@ constexpr Duration kListenAgain{100};
 Result<Fd> listen_on(const HostPort& at) {
   addrinfo wanted{}, *found = nullptr;
   wanted.ai_flags = AI_PASSIVE;
-  wanted.ai_family = at.host.find(':') == std::string::npos ? AF_INET : AF_INET6;
+  wanted.ai_family = at.host.contains(':') ? AF_INET6 : AF_INET;
   const int failed = getaddrinfo(at.host.c_str(), std::to_string(at.port).c_str(), &wanted, &found);
   if (failed != 0) return Error{Errc::refused, gai_strerror(failed)};
   const std::unique_ptr<addrinfo, void (*)(addrinfo*)> address{found, freeaddrinfo};

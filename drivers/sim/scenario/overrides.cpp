@@ -59,8 +59,8 @@ Wrong set(const YAML::Node& node, std::string_view key, const std::string& value
 bool is_intentional(const Override& each, const std::string& fault_key) {
   const auto last = [](const std::string& key) { return key.substr(key.rfind('.') + 1); };
   const auto first = [](const std::string& key) { return key.substr(0, key.find_first_of(".[")); };
-  return each.key == fault_key || (first(each.key) == first(fault_key) &&
-                                   each.key.find('.' + last(fault_key)) != fault_key.npos);
+  return each.key == fault_key ||
+         (first(each.key) == first(fault_key) && each.key.contains('.' + last(fault_key)));
 }
 
 }  // namespace

@@ -54,7 +54,7 @@ const HostModel* known_host(Reading& in, const YAML::Node& node, const std::stri
 }
 
 bool is_pattern(const std::string& name) {
-  return name.find(kNumber) != name.npos;
+  return name.contains(kNumber);
 }
 
 std::string numbered(const std::string& pattern, std::int64_t n) {

@@ -80,7 +80,7 @@ bool is_time(std::string_view name) {
   std::string shape;
   for (const char c : name.substr(0, kShown))
     shape += is_digit(c) ? '0' : c;
-  return shape.starts_with('0') && (shape.find("0:00") != shape.npos || shape == "0000-00-00");
+  return shape.starts_with('0') && (shape.contains("0:00") || shape == "0000-00-00");
 }
 
 // True if the names are seconds or milliseconds since 1970, in equal steps of more than 1.

@@ -148,7 +148,7 @@ void Examination::give_up_links() {
     seen(host).why_unseen =
         why.empty() ? "its libvirt has not answered in " + std::to_string(limit_.count()) + " ms"
                     : why;
-    if (why.find("Connection refused") != why.npos)
+    if (why.contains("Connection refused"))
       seen(host).why_unseen += "; if libvirt runs there, add this machine to firewall.allow";
     hypervisor_.close(host);
     answered();

@@ -49,7 +49,7 @@ int free_port(const std::string& config) {
        std::filesystem::directory_iterator{std::filesystem::path{config}.parent_path(), none})
     if (const auto text = reactor::read_file(file.path()); text.ok()) all += text.value();
   int port = kFirstPort + 10;
-  while (all.find(":" + std::to_string(port)) != std::string::npos)
+  while (all.contains(":" + std::to_string(port)))
     port += 10;
   return port;
 }
@@ -111,7 +111,7 @@ Result<Unit> fill_state_folder(const drivers::config::Loaded& config, const std:
 Result<std::string> first_settings(const InitOptions& options) {
   auto address = options.address.empty() ? own_address() : Result<std::string>{options.address};
   if (!address.ok()) return address;
-  const bool is_ipv6 = address.value().find(':') != std::string::npos;
+  const bool is_ipv6 = address.value().contains(':');
   const std::string pool = instance_of(options.config);
   const int port = pool.empty() ? kFirstPort : free_port(options.config);
   return fmt::format(kFirstSettings, pool.empty() ? "nemuri" : "nemuri@" + pool,
@@ -210,7 +210,7 @@ int set_dry_run(const std::string& config, bool on) {
       change_settings(config, text.value(), "", {{"dry_run", on ? "true" : "false"}});
   const char* stop = on ? "; `nemuri pool pause` stops the pool without this file" : "";
   if (!written.ok()) return fail("pool dry-run", written.error().detail + stop);
-  if (known.drivers.redis.listen.find(',') != std::string::npos)
+  if (known.drivers.redis.listen.contains(','))
     std::puts(
         "The standby needs this change, too: repeat `nemuri standby add ADDRESS | ssh ADDRESS "
         "sh`.");

@@ -134,7 +134,7 @@ echo "$(uname -n): Redis and Sentinel run on the ports 7381 and {port}, with TLS
 // Root runs the script, but the user `nemuri` can write the files that go into it.
 bool consists_of(std::string_view text, std::string_view signs) {
   return std::ranges::all_of(text, [&](char c) {
-    return std::isalnum(static_cast<unsigned char>(c)) != 0 || signs.find(c) != signs.npos;
+    return std::isalnum(static_cast<unsigned char>(c)) != 0 || signs.contains(c);
   });
 }
 
@@ -258,7 +258,7 @@ int use_redis(const RedisOptions& options) {
     return fail("redis use", fault.value_or("the address is empty"), kBadUsage);
   if (config->drivers.redis.url == options.url)
     return std::puts("The pool uses this Redis already.") < 0;
-  if (config->drivers.redis.listen.find(',') != std::string::npos)
+  if (config->drivers.redis.listen.contains(','))
     return fail("redis use", "first stop the standby, and delete it from redis.listen", kBadUsage);
   drivers::DriverSettings next = config->drivers;
   next.redis.url = options.url;

@@ -78,7 +78,7 @@ void say_what_is_left(const Loaded& config) {
     std::puts(
         "Your Redis holds the hosts' passwords. If its own password is not new, change it, and "
         "repeat this command.");
-  if (config.drivers.redis.listen.find(',') != std::string::npos)
+  if (config.drivers.redis.listen.contains(','))
     std::puts("Then repeat for each standby: nemuri standby add ADDRESS | ssh ADDRESS sh");
   std::puts("nemuri cannot change your other passwords, such as those of the BMCs.");
 }

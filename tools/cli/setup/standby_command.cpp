@@ -197,7 +197,7 @@ int remove_standby(const StandbyOptions& options) {
       "{} is no standby any more, but it still knows all secrets of the pool. To replace them, "
       "type: nemuri pool rotate-secrets\n",
       options.address);
-  if (config->drivers.redis.url.find(options.address + ":") != std::string::npos)
+  if (config->drivers.redis.url.contains(options.address + ":"))
     std::puts(
         "It also has a Redis of the pool. Give that to another machine then, or it learns the new "
         "secrets.");

@@ -6,7 +6,7 @@ clock_library() { echo "$CACHE/clock.so"; }
 prepare_clock() {
   local source=$LAB_PARTS/clock.cpp
   [ "$(clock_library)" -nt "$source" ] && return 0
-  g++ -std=c++20 -O2 -fPIC -shared -Wall -Wextra -Wconversion -Werror -o "$(clock_library).new" "$source" &&
+  g++ -std=c++23 -O2 -fPIC -shared -Wall -Wextra -Wconversion -Werror -o "$(clock_library).new" "$source" &&
     mv "$(clock_library).new" "$(clock_library)"
 }
 

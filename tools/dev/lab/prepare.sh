@@ -108,7 +108,7 @@ prepare_initrd() {
   find "$CACHE" -maxdepth 1 -name "*.img" -mtime +0 -delete
   rm -rf "$root" && mkdir -p "$root"/{dev,proc} || return 1
   # Static, because a guest has no libraries.
-  g++ -std=c++20 -O2 -static -s -I "$REPO" "$REPO"/tools/dev/workload/*.cpp -o "$root/init" && cp -r "$KERNEL/modules" "$root/" || return 1
+  g++ -std=c++23 -O2 -static -s -I "$REPO" "$REPO"/tools/dev/workload/*.cpp -o "$root/init" && cp -r "$KERNEL/modules" "$root/" || return 1
   (cd "$root" && find . | cpio --quiet -o -H newc) >"$initrd.new" && mv "$initrd.new" "$initrd"
 }
 

@@ -25,8 +25,7 @@ Result<std::set<std::string>> read_solution(const fs::path& file) {
   std::string status, index, name;
   if (!std::getline(in, status)) return Error{Errc::refused, "the solver `cbc` gave no answer"};
   std::set<std::string> out;
-  if (status.find("nfeasible") != status.npos || status.find("no integer") != status.npos)
-    return out;
+  if (status.contains("nfeasible") || status.contains("no integer")) return out;
   for (double value = 0, cost = 0; in >> index >> name >> value >> cost;)
     if (value > 0.5) out.insert(name);
   return out;
