@@ -267,6 +267,7 @@ class World {
   void write_to_swap(std::size_t host, Domain& domain, Kib amount, std::int64_t wrong_pct);
   void begin_in_swap(std::size_t host);
   void swap_if_full(std::size_t host);
+  Kib swap_excess(std::size_t host, bool respects_protection);
   void read_from_swap(std::size_t host);
   void churn();
 

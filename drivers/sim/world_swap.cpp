@@ -92,25 +92,32 @@ void World::begin_in_swap(std::size_t host) {
 }
 
 // Linux takes from each guest in proportion to what it has above its protection (memory.low). If
-// that is not enough, it ignores the protection.
+// that is not enough, it ignores the protection. Each round lets the pool of zswap grow, and so
+// leaves a new excess.
 void World::swap_if_full(std::size_t host) {
+  if (hosts_[host].model.swap == Kib{}) return;
+  for (const bool respects_protection : {true, false})
+    while (swap_excess(host, respects_protection) > Kib{}) {
+    }
+}
+
+// Returns what went to swap.
+Kib World::swap_excess(std::size_t host, bool respects_protection) {
   Host& there = hosts_[host];
-  if (there.model.swap == Kib{}) return;
-  for (const bool respects_protection : {true, false}) {
-    const Kib excess = used_memory(host) - there.model.memory;
-    if (excess <= Kib{}) return;
-    const auto offer = [&](const Domain& domain) {
-      const Kib kept = respects_protection ? domain.protection : Kib{};
-      return std::max(swappable(domain) - kept, Kib{});
-    };
-    Kib all;
-    for (const Domain& domain : there.domains)
-      all += offer(domain);
-    constexpr std::int64_t kAll = 1 << 16;
-    const std::int64_t part = std::min(excess.count * kAll / (all.count + 1) + 2, kAll);
-    for (Domain& domain : there.domains)
-      write_to_swap(host, domain, offer(domain) * part / kAll, kWrongInHastePct);
-  }
+  const Kib excess = used_memory(host) - there.model.memory, before = swap_in_use(host);
+  if (excess <= Kib{}) return {};
+  const auto offer = [&](const Domain& domain) {
+    const Kib kept = respects_protection ? domain.protection : Kib{};
+    return std::max(swappable(domain) - kept, Kib{});
+  };
+  Kib all;
+  for (const Domain& domain : there.domains)
+    all += offer(domain);
+  constexpr std::int64_t kAll = 1 << 16;
+  const std::int64_t part = std::min(excess.count * kAll / (all.count + 1) + 2, kAll);
+  for (Domain& domain : there.domains)
+    write_to_swap(host, domain, offer(domain) * part / kAll, kWrongInHastePct);
+  return swap_in_use(host) - before;
 }
 
 // One second of the host's disk. A migration reads all pages of its VM.

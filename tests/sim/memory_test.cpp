@@ -157,6 +157,21 @@ TEST_CASE_FIXTURE(Pool, "reclaim: all guests grow at once, so a host wakes and n
   CHECK(runs_freely());
 }
 
+TEST_CASE_FIXTURE(Pool, "Linux swaps until an overfull host fits, with the pool of zswap") {
+  scenario.faults = {{FaultKind::controller_killed, {}, 1ms, 1h},
+                     {FaultKind::agent_dead, {"first"}, 1ms, 1h}};
+  scenario.vms.resize(8);
+  for (VmModel& vm : scenario.vms) {
+    vm.on = {"first"};
+    vm.needs = {{.need = vm.memory}};
+  }
+  for (int second = 0; second < 60; ++second) {
+    run(1s);
+    REQUIRE(world().used_memory(0) <= scenario.hosts[0].memory);
+  }
+  CHECK(swapped() > Kib{});
+}
+
 TEST_CASE_FIXTURE(Pool, "reclaim: lasting waits for a slow disk are an overload") {
   scenario.faults = {{FaultKind::swap_slow, {"first"}, 40min, 100h}};
   for (VmModel& vm : scenario.vms)
