@@ -213,6 +213,9 @@ ROW(drain_planned,
 ROW(slow_drain_planned,
     "is emptied step by step, while other hosts move cold memory to swap: this saves {0w} and costs "
     "{2n migration} ({3j}); the risk of an overload counts as {1w}"),
+ROW(slow_drain_given_up,
+    "is no longer being emptied: its VMs may not leave, or the other hosts lack CPU, cold memory, "
+    "swap, or budget for writes (memory.swap_writes_per_day)"),
 ROW(host_costs, "{0w} of power, and the risk of an overload counts as {1w}"),
 ROW(drain_costs,
     "emptying it would save {0w} and cost {2n migration} ({3j}); the risk of an overload counts "

@@ -26,7 +26,7 @@ using Rooms = std::map<HostId, Kib>;
 struct Plan {
   /// The moves to one host begin in this order. A move waits while other VMs leave to make room.
   std::vector<Move> moves{};
-  std::vector<Note> drains{};  ///< hosts that the moves empty, and what that saves
+  std::vector<Note> drains{};  ///< hosts that are emptied and what that saves, or why not any more
   /// Empty hosts that are awake from now on, although no VM needs them. None: the same as before.
   std::optional<std::set<HostId>> wakes{};
   std::optional<Rooms> rooms{};  ///< none: the same as before

@@ -1,6 +1,7 @@
 #include "actors/policy/slow_drains.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace actors {
 
@@ -46,15 +47,19 @@ Rooms move_what_fits(ClusterView& cluster, const std::vector<Move>& moves) {
 
 // A VM may be busy for some minutes, or a need may rise and fall. The targets keep their room
 // meanwhile.
-bool SlowDrains::resume(ClusterView& reserved, Consolidation& consolidation) {
+bool SlowDrains::resume(ClusterView& reserved, Consolidation& consolidation, Plan& plan) {
   std::vector<HostView*> hosts;
   std::erase_if(hosts_, [&](const auto& entry) {
     const auto host = reserved.pool().hosts.find(entry.first);
     HostView* view = host == reserved.pool().hosts.end() ? nullptr : reserved.find(host->second);
-    const bool is_over = !view || view->vms == 0 || !view->may_sleep ||
-                         reserved.now() >= entry.second + tuning::kSlowDrainGivesUp;
-    if (!is_over) hosts.push_back(view);
-    return is_over;
+    if (!view || view->vms == 0) return true;
+    const bool gives_up =
+        !view->may_sleep || reserved.now() >= entry.second + tuning::kSlowDrainGivesUp;
+    if (gives_up)
+      plan.drains.push_back({entry.first, {ReasonCode::slow_drain_given_up}});
+    else
+      hosts.push_back(view);
+    return gives_up;
   });
   const std::vector<Note> drains = consolidation.resume(hosts);
   for (const Note& drain : drains)
@@ -64,7 +69,8 @@ bool SlowDrains::resume(ClusterView& reserved, Consolidation& consolidation) {
 
 void SlowDrains::review(ClusterView& cluster, reactor::Instant began, Mcores headroom, Plan& plan) {
   if (!can_swap(cluster.pool())) {
-    hosts_.clear();
+    for (const auto& [host, placed_at] : std::exchange(hosts_, {}))
+      plan.drains.push_back({host, {ReasonCode::slow_drain_given_up}});
     plan.rooms = Rooms{};
     return;
   }
@@ -76,7 +82,7 @@ void SlowDrains::review(ClusterView& cluster, reactor::Instant began, Mcores hea
       drain.why.code = ReasonCode::slow_drain_planned;
       plan.drains.push_back(std::move(drain));
     }
-  } else if (!resume(reserved, consolidation) && !hosts_.empty()) {
+  } else if (!resume(reserved, consolidation, plan) && !hosts_.empty()) {
     return;
   }
   plan.rooms = move_what_fits(cluster, reserved.moves());

@@ -23,7 +23,7 @@ class SlowDrains {
 
  private:
   /// False: the VMs of no such host have a place now.
-  bool resume(ClusterView& reserved, Consolidation& consolidation);
+  bool resume(ClusterView& reserved, Consolidation& consolidation, Plan& plan);
 
   /// The hosts that are being emptied, and when their VMs last had a place.
   std::map<HostId, reactor::Instant> hosts_;

@@ -13,6 +13,9 @@ constexpr std::int64_t kSteps = 128;  // of a VM's or a host's size, so that pla
 // then finds room, and no host has to wake.
 constexpr std::int64_t kSpareRamPct = 10;
 
+// Linux 6.1 also writes pages that then stay in RAM (swap.md).
+constexpr std::int64_t kWrittenPctOfSwapped = 140;
+
 Kib rounded_down(Kib amount, Kib whole) {
   const Kib step = std::max(whole / kSteps, Kib{1});
   return step * (std::max(amount, Kib{}).count / step.count);
@@ -75,13 +78,17 @@ Kib Reservations::away(const Host& host, const VmId& id) const {
       vm.max_memory);
 }
 
-// More memory can go to swap only as far as the budget for writes allows.
+// More memory can go to swap only as far as the budget for writes allows. A drain that runs out of
+// budget loses all its writes. So it begins only with enough for the worst case, and may then use
+// the whole budget.
 Kib Reservations::usable_swap(const Host& host) const {
   if (!reclaims() || host.swap_size() == Kib{}) return {};
   const Kib ram = host.info()->memory;
   const Kib budget =
       host.actor.record().swap_writes().left(context_.now, swap_budget(pool_.settings, ram));
-  return std::min(host.swap_size(), host.use.away + rounded_down(budget, ram));
+  const bool makes_room = host.swap.wanted_room > Kib{};
+  const Kib more = makes_room ? budget : budget / kWrittenPctOfSwapped * 100;
+  return std::min(host.swap_size(), host.use.away + rounded_down(more, ram));
 }
 
 // By how much the VMs at their full size exceed the host's RAM, with those that come or should.

@@ -96,6 +96,15 @@ TEST_CASE_FIXTURE(Pool, "reclaim: a host sleeps, and each guest keeps its minimu
   CHECK(sla().shortages == 0);
 }
 
+TEST_CASE_FIXTURE(Pool, "reclaim: the tail says when a host cannot be emptied after all") {
+  while (!said("is emptied step by step") && now < 20min)
+    run(10s);
+  grow_all(kGib * 13);
+  run(25min);
+  CHECK(said("is no longer being emptied"));
+  CHECK(hosts_in_use() >= 2);
+}
+
 TEST_CASE_FIXTURE(Pool, "reclaim: no memory goes to swap if no host can sleep for it") {
   SUBCASE("the host never sleeps") {
     scenario.settings.power.never_sleep = {"h0"};
@@ -119,6 +128,9 @@ TEST_CASE_FIXTURE(Pool, "reclaim: no memory goes to swap if no host can sleep fo
   }
   SUBCASE("it would take more writes than a day allows") {
     scenario.settings.swap_writes_pct = 10;
+  }
+  SUBCASE("the budget covers the memory, but not all that Linux writes for it") {
+    scenario.settings.swap_writes_pct = 75;
   }
   run(1h);
   CHECK(hosts_in_use() == 2);
