@@ -183,6 +183,26 @@ TEST_CASE("sim: a recorded run with other settings") {
   CHECK(wrong.out.empty());
 }
 
+TEST_CASE("sim: a what-if of memory.reclaim assumes the swap that the hosts do not have yet") {
+  const Workspace workspace;
+  workspace.write("full.yaml", R"(
+length: 30m
+link: {bandwidth_mb_s: 1250}
+hosts:
+  - {name: a, cores: 8, memory: 64GiB, may_sleep: false}
+  - {name: b, cores: 8, memory: 64GiB}
+vms:
+  - {name: "vm{n}", count: 5, on: [a, b], memory: 14GiB, load: [{at: 0s, cpu: 2%}]}
+)");
+  REQUIRE(workspace.run("sim full.yaml --no-baselines --out result").code == 0);
+  const Ended ended = workspace.run(
+      "replay --file result/journal.ndjson --what-if --set memory.reclaim=true "
+      "--set memory.cold_after=5m");
+  INFO(ended.out << ended.errors);
+  CHECK(ended.out.contains("Moves that only your settings would make: 2"));
+  CHECK(ended.out.contains("% less energy"));
+}
+
 TEST_CASE("sim: VMs that get their tickets in one turn migrate in the order of these tickets") {
   const Workspace workspace;
   workspace.write("two.yaml", R"(

@@ -76,6 +76,16 @@ TEST_CASE("table: the paper's figures stand under ours, for the kinds that it ha
   CHECK(text.find("postcopy") < text.find("344204"));
   CHECK(text.contains("11.8"));
   CHECK(!text.contains("10-90 %"));
+  CHECK(!text.contains("swap"));
+}
+
+TEST_CASE("table: a run that has swapped says what that has cost") {
+  auto swapped = row(1, RunKind::postcopy, 90);
+  swapped.swap_written_gib = 1'438;
+  swapped.worst_stall_pct = 15.42;
+  CHECK(table_of({row(1, RunKind::none, 100), swapped}, {})
+            .ends_with("\nswap: up to 1438 GiB written in a run; one VM waited for 15.4 % of its "
+                       "worst hour\n"));
 }
 
 TEST_CASE("in order: results stand by their place, whatever ends first; each piece once") {

@@ -114,6 +114,20 @@ void add_paper(const std::vector<RunSummary>& paper, RunKind kind, std::vector<L
   out.push_back(std::move(line));
 }
 
+// What `memory.reclaim` has cost. Empty: nothing went to swap.
+std::string line_about_swap(const std::vector<RunSummary>& rows) {
+  double worst_pct = 0;
+  std::int64_t written_gib = 0;
+  for (const RunSummary& row : rows) {
+    worst_pct = std::max(worst_pct, row.worst_stall_pct.value_or(0));
+    written_gib = std::max(written_gib, row.swap_written_gib);
+  }
+  if (written_gib == 0) return {};
+  return fmt::format(
+      "swap: up to {} GiB written in a run; one VM waited for {:.1f} % of its worst hour\n",
+      written_gib, worst_pct);
+}
+
 std::string aligned(TextTable lines) {
   for (Line& line : lines)
     line.emplace_back();
@@ -132,7 +146,7 @@ std::string table_of(const std::vector<RunSummary>& rows, const std::vector<Pape
     add_measured(name_of(kind), own, columns(), lines);
     add_paper(papers_rows, kind, lines);
   }
-  return aligned(lines);
+  return aligned(lines) + line_about_swap(rows);
 }
 
 std::string table_of_policies(const std::vector<RunSummary>& rows) {

@@ -92,11 +92,13 @@ class Comparison {
     if (options.set.empty() && options.policy.empty()) return;
     changed_.emplace(measurements, [&](Scenario& scenario) {
       measurements.apply_to(scenario);
+      const bool reclaimed = scenario.settings.reclaim;
       auto made = with_options(scenario, options);
       if (auto* bad = std::get_if<sim::BadUsage>(&made))
         fault_ = bad->text;
       else
         scenario = std::get<Scenario>(std::move(made));
+      if (scenario.settings.reclaim && !reclaimed) experiments::assume_swap(scenario);
     });
   }
 

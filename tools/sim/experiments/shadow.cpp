@@ -22,12 +22,6 @@ std::size_t steps_between_models(const actors::Pool& real) {
   return std::max<std::size_t>(60, 6 * real.hosts.size());
 }
 
-// The question is what `memory.reclaim` would save after its set-up.
-void assume_swap(sim::Scenario& copy) {
-  for (sim::HostModel& host : copy.hosts)
-    if (host.swap == actors::Kib{}) host.swap = actors::ports::advised_swap(host.memory);
-}
-
 /// Completes "nemuri would". Empty: the line is not worth showing.
 std::string action_of(const actors::Change& line, const actors::Pool& pool) {
   if (line.kind == actors::ActorKind::host && line.to == name_of(actors::HostState::waking))
@@ -42,6 +36,11 @@ std::string action_of(const actors::Change& line, const actors::Pool& pool) {
 }
 
 }  // namespace
+
+void assume_swap(sim::Scenario& copy) {
+  for (sim::HostModel& host : copy.hosts)
+    if (host.swap == actors::Kib{}) host.swap = actors::ports::advised_swap(host.memory);
+}
 
 std::vector<Savings::Limit> Savings::main_limits() const {
   constexpr std::size_t kMax = 10;

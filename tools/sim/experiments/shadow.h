@@ -15,6 +15,10 @@
 
 namespace experiments {
 
+/// Gives each host that has no swap what `nemuri doctor` advises. So a simulation shows what
+/// `memory.reclaim` would save after its set-up.
+void assume_swap(drivers::sim::Scenario& copy);
+
 /// What acting would have meant since a dry run began.
 struct Savings {
   /// A VM or a setting that keeps a host awake.
