@@ -240,5 +240,5 @@ if(CMAKE_BUILD_TYPE STREQUAL Release)
   guest_test(room room /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/room/room_test.py -v)
   guest_test(swap swap /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/room/swap_test.py -v)
   set_tests_properties(sim_goals PROPERTIES TIMEOUT 1800)  # minutes of CPU
-  set_tests_properties(room swap PROPERTIES TIMEOUT 5400)
+  set_tests_properties(room swap PROPERTIES TIMEOUT 7200)
 endif()

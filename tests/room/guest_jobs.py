@@ -1,4 +1,5 @@
 """guest_jobs.py STEP [WORD...]: a step of swap_test.py with real programs. Runs in a server, and prints JSON."""
+import concurrent.futures
 import json
 import re
 import socket
@@ -8,12 +9,19 @@ import time
 from guests import FILL_CACHE, JVM, MADV_COLLAPSE, WAIT_S, Guest, shell
 
 NAME, SIZE_MIB = f"programs-{socket.gethostname()}", 1024
+TWIN = f"twin-{socket.gethostname()}"  # the same guest, which nemuri leaves alone
 START_MIB = SIZE_MIB * 3 // 10 + 1
 JOBS = {"jvm": JVM, "one": "take 400", "two": "take 200 & take 200 && wait $!"}
 
 
-def boot():
-    guest = Guest.boot(NAME, SIZE_MIB, programs=True)
+def on_each(step):
+    """Both guests do it at the same time, so the other work of their server slows them equally."""
+    with concurrent.futures.ThreadPoolExecutor() as threads:
+        return dict(zip(("guest", "twin"), threads.map(step, (NAME, TWIN))))
+
+
+def boot_one(name):
+    guest = Guest.boot(name, SIZE_MIB, programs=True)
     guest.must(FILL_CACHE)
     guest.must("pg_ctlcluster 15 main start >/dev/null 2>&1")
     for _ in range(2):
@@ -22,21 +30,28 @@ def boot():
     guest.must("pgbench -n -S -M prepared -T 20")
 
 
+def boot():
+    on_each(boot_one)
+    shell(f"virsh -q metadata {TWIN} --uri urn:nemuri --key nemuri --set '<labels>reclaim=no</labels>' --live")
+
+
 def pgbench(seconds):
     """The transactions a second, for each ten seconds."""
-    guest = Guest(NAME)
-    guest.open_port()
-    swapped, faults = guest.swapped_mib(), guest.stat()["pgmajfault"]
-    output = guest.must(f"pgbench -n -S -M prepared -P 10 -T {seconds}")
-    return {"mib_in_swap": swapped, "rates": [float(rate) for rate in re.findall(r"([\d.]+) tps,", output)],
-            "faults": guest.stat()["pgmajfault"] - faults, "mib_left": guest.swapped_mib(),
-            "huge_mib": guest.stat()["anon_thp"] >> 20}
+    def measure(name):
+        guest = Guest(name)
+        guest.open_port()
+        swapped, faults = guest.swapped_mib(), guest.stat()["pgmajfault"]
+        output = guest.must(f"pgbench -n -S -M prepared -P 10 -T {seconds}")
+        return {"mib_in_swap": swapped, "rates": [float(rate) for rate in re.findall(r"([\d.]+) tps,", output)],
+                "faults": guest.stat()["pgmajfault"] - faults, "mib_left": guest.swapped_mib(),
+                "huge_mib": guest.stat()["anon_thp"] >> 20}
+    return on_each(measure)
 
 
 def await_swap():
     """The agent takes the memory by itself."""
     guest, began = Guest(NAME), time.monotonic()
-    while guest.swapped_mib() < START_MIB and time.monotonic() < began + WAIT_S:
+    while guest.swapped_mib() < START_MIB and time.monotonic() < began + 2 * WAIT_S:
         time.sleep(1)
     return round(time.monotonic() - began)
 

@@ -23,8 +23,9 @@ DOMAIN = """<domain type='kvm'><name>{name}</name><memory unit='MiB'>{mib}</memo
 <cmdline>console=ttyS0 quiet no_timer_check mitigations=off</cmdline></os>
 <devices><serial type='pty'><log file='{console}' append='off'/></serial><serial type='pty'/>{disk}
 <controller type='usb' model='none'/><memballoon model='virtio'/></devices></domain>"""
-PROGRAMS_DISK = ("<disk type='block'><driver name='qemu' type='raw' cache='none'/><source dev='/dev/vdb'/>"
-                 "<target dev='vda' bus='virtio'/></disk>")
+PROGRAMS_DISK = """<disk type='file'><driver name='qemu' type='qcow2' cache='none'/><source file='{overlay}'/>
+<backingStore type='block'><format type='raw'/><source dev='/dev/vdb'/><backingStore/></backingStore>
+<target dev='vda' bus='virtio'/></disk>"""
 
 
 def shell(line: str, text: str = "") -> str:
@@ -38,6 +39,13 @@ def numbers_in(file: Path) -> dict[str, int]:
 def stall_us(file: Path) -> int:
     """The time in which some task has waited for memory, from a file of Linux's pressure stall information."""
     return int(file.read_text().splitlines()[0].rpartition("=")[2])
+
+
+def new_programs_disk(name: str) -> str:
+    """Returns the XML of a disk that begins as /dev/vdb. Several guests can have one."""
+    overlay = f"/var/lib/libvirt/boot/{name}.qcow2"
+    shell(f"qemu-img create -q -f qcow2 -F raw -b /dev/vdb {overlay}")
+    return PROGRAMS_DISK.format(overlay=overlay)
 
 
 def add_swap(mib: int) -> None:
@@ -61,8 +69,9 @@ class Guest:
     def boot(cls, name: str, mib: int, programs: bool = False) -> "Guest":
         console = Path(f"/var/log/libvirt/qemu/{name}.console")
         initrd = f"{IMAGES}/programs.img" if programs else f"{IMAGES}/initrd.img"
+        disk = new_programs_disk(name) if programs else ""
         shell("virsh -q create /dev/stdin", DOMAIN.format(
-            name=name, mib=mib, images=IMAGES, initrd=initrd, console=console, disk=PROGRAMS_DISK if programs else ""))
+            name=name, mib=mib, images=IMAGES, initrd=initrd, console=console, disk=disk))
         end = time.monotonic() + WAIT_S
         while b": ready" not in console.read_bytes():
             if time.monotonic() > end:
