@@ -13,7 +13,8 @@ constexpr std::int64_t kSteps = 128;  // of a VM's or a host's size, so that pla
 // then finds room, and no host has to wake.
 constexpr std::int64_t kSpareRamPct = 10;
 
-// Linux 6.1 also writes pages that then stay in RAM (swap.md).
+// What the SSD gets for 100 MiB that go to swap slowly. It is more, because Linux 6.1 also writes
+// pages that then stay in RAM. Source: swap.md, "What Linux does".
 constexpr std::int64_t kWrittenPctOfSwapped = 140;
 
 Kib rounded_down(Kib amount, Kib whole) {
@@ -79,8 +80,8 @@ Kib Reservations::away(const Host& host, const VmId& id) const {
 }
 
 // More memory can go to swap only as far as the budget for writes allows. A drain that runs out of
-// budget loses all its writes. So it begins only with enough for the worst case, and may then use
-// the whole budget.
+// budget has written in vain. So it begins only if the budget also covers Linux's extra writes.
+// Once the host makes room, the whole budget counts, so that the drain does not end early.
 Kib Reservations::usable_swap(const Host& host) const {
   if (!reclaims() || host.swap_size() == Kib{}) return {};
   const Kib ram = host.info()->memory;

@@ -91,9 +91,8 @@ void World::begin_in_swap(std::size_t host) {
   totals_.sla.swap_written -= std::exchange(there.swap_written, {});
 }
 
-// Linux takes from each guest in proportion to what it has above its protection (memory.low). If
-// that is not enough, it ignores the protection. Each round lets the pool of zswap grow, and so
-// leaves a new excess.
+// Linux swaps until the host fits into its RAM, and ignores the guests' protection (memory.low)
+// only if it must. It needs several rounds, because each one lets the pool of zswap grow.
 void World::swap_if_full(std::size_t host) {
   if (hosts_[host].model.swap == Kib{}) return;
   for (const bool respects_protection : {true, false})
@@ -101,7 +100,8 @@ void World::swap_if_full(std::size_t host) {
     }
 }
 
-// Returns what went to swap.
+// One round: each guest gives in proportion to what it can spare. Returns the amount, which is 0
+// when the host fits, or when nothing more can go to swap.
 Kib World::swap_excess(std::size_t host, bool respects_protection) {
   Host& there = hosts_[host];
   const Kib excess = used_memory(host) - there.model.memory, before = swap_in_use(host);

@@ -114,7 +114,8 @@ void add_paper(const std::vector<RunSummary>& paper, RunKind kind, std::vector<L
   out.push_back(std::move(line));
 }
 
-// What `memory.reclaim` has cost. Empty: nothing went to swap.
+// The line below the table with the writes and the worst wait of all runs, because the columns show
+// only what `memory.reclaim` saves. Empty if no run has written a whole GiB.
 std::string line_about_swap(const std::vector<RunSummary>& rows) {
   double worst_pct = 0;
   std::int64_t written_gib = 0;
