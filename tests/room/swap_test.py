@@ -138,13 +138,12 @@ class Swap(Story):
         configure("reclaim", "true")
         on_both("await_swap")
         configure("cold_after", "1h")  # the default; with less, the agent soon takes again what it has given back
-        results = on_both("pgbench", "180")
-        for host, result in results.items():
-            self.assertGreaterEqual(result["guest"]["mib_in_swap"], 1024 * 0.3, host)
-            self.assertEqual(result["twin"]["mib_in_swap"], 0, host)
-        # srv1 shares its one core with the controller, so even equal guests differ by a fifth there.
-        guest, twin = (sum(results["srv2"][name]["rates"][11:17]) for name in ("guest", "twin"))
-        self.assertGreaterEqual(guest, twin * 0.95)
+        for host, result in on_both("pgbench", "180").items():
+            with self.subTest(host):
+                guest, twin = result["guest"], result["twin"]
+                self.assertGreaterEqual(guest["mib_in_swap"], 1024 * 0.3)
+                self.assertEqual(twin["mib_in_swap"], 0)
+                self.assertGreaterEqual(sum(guest["rates"][11:17]), sum(twin["rates"][11:17]) * 0.95)
 
     def test_6_no_fast_job_is_killed_or_refused(self):
         for guard in ("kernel", "earlyoom"):

@@ -108,6 +108,7 @@ class Goals(unittest.TestCase):
         self.assertLessEqual(unequal("energy_j") / 3.6e6, 100)
         office = self.office(RECLAIM, f"memory_trace={OFFICE}-memMB.csv.gz", *WITHOUT_S3)
         self.assertLessEqual(office("energy_j") / 3.6e6, 118)
+        self.assertLessEqual(equal("worst_stall_pct"), 1)
 
     def test_reclaim_never_costs_a_home_lab_energy(self):
         for memory in ("24GiB", "32GiB", "64GiB"):
