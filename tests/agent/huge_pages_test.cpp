@@ -64,3 +64,22 @@ TEST_CASE("huge pages: full ranges are joined, also with a page of zeros; unused
   }
   munmap(all, 6 * kHuge);
 }
+
+TEST_CASE("huge pages: a page becomes writable, and keeps its content") {
+  auto* memory = static_cast<char*>(
+      mmap(nullptr, 2 * kSmall, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0));
+  const auto begin = reinterpret_cast<std::uint64_t>(memory);
+  const ProcessPages process{"/proc", getpid()};
+  const auto is_own = [&] {
+    PageState page;
+    return process.read(begin, {&page, 1}) && page.is_own();
+  };
+  REQUIRE(*static_cast<volatile char*>(memory) == 0);  // maps the read-only page of zeros
+  REQUIRE_FALSE(is_own());
+  std::memset(memory + kSmall, 'a', kSmall);
+  process.make_writable(begin);
+  process.make_writable(begin + kSmall);
+  CHECK(is_own());
+  CHECK(std::string(memory, 2 * kSmall) == std::string(kSmall, '\0') + std::string(kSmall, 'a'));
+  munmap(memory, 2 * kSmall);
+}

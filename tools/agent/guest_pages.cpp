@@ -54,6 +54,7 @@ void GuestPages::choose_pages() {
         number * part + std::uniform_int_distribution<std::size_t>{0, part - 1}(random);
     Block& block = blocks_[page / kPagesOfBlock];
     block.is_sampled = true;
+    block.is_joined = false;
     sampled_.push_back(block.address + page % kPagesOfBlock * kSmallPage);
   }
 }
@@ -104,7 +105,7 @@ void GuestPages::scan(const ProcessPages& process) {
         static_cast<std::uint16_t>(std::ranges::count_if(pages, &PageState::is_swapped));
     if (swapped <= std::exchange(block.swapped, swapped)) continue;
     block.left_in = scans_;
-    block.is_fetched = false;
+    block.is_fetched = block.is_joined = false;
   }
 }
 
@@ -114,6 +115,8 @@ void GuestPages::note_swap_out(reactor::Instant now, Kib amount) {
   unscanned_ += amount;
   look_again_at_.reset();
   forget_fetches();
+  for (Block& block : blocks_)
+    block.is_joined = false;
   if (unscanned_ >= size_ / kScansOfSize) scan({proc_, pid_});
 }
 
@@ -173,13 +176,15 @@ void GuestPages::join() {
   HugePageStates pages;
   for (; next_join_ < blocks_.size(); ++next_join_) {
     if (steady_time() >= end) return;
-    const Block& block = blocks_[next_join_];
+    Block& block = blocks_[next_join_];
+    if (block.is_joined || block.is_sampled) continue;
     if (!process.read(block.address, pages)) break;
     const bool is_back = std::ranges::all_of(pages, [&](PageState page) {
       return page.is_own() || (page.is_swapped() && block.is_fetched);
     });
-    if (is_back && !block.is_sampled && !join_pages(process, block.address) && errno == ENOMEM)
-      break;
+    if (!is_back) continue;
+    block.is_joined = join_pages(process, block.address);
+    if (!block.is_joined && errno == ENOMEM) break;
   }
   join_at_.reset();
   next_join_ = 0;

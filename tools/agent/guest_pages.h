@@ -39,6 +39,7 @@ class GuestPages {
     std::uint16_t swapped = 0;  ///< pages
     bool is_fetched = false;    ///< swap_in() has read them, and they have not left again
     bool is_sampled = false;    ///< it has a page of the sample
+    bool is_joined = false;     ///< join() has made it a huge page, and nothing has left since
 
     bool is_in_swap() const { return swapped > 0 && !is_fetched; }
   };

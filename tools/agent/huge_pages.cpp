@@ -19,11 +19,14 @@ constexpr reactor::Duration kStepTakes{700};  // less than the time between two 
 
 }  // namespace
 
-// EAGAIN means that a page was locked or in transit for a moment.
+// EAGAIN means that a page was locked or in transit for a moment. Linux 6.1 says EINVAL for a range
+// without a writable page, and a page that comes back from swap is read-only there until its first
+// write. So a database's cache, which the guest only reads, would stay in small pages.
 bool join_pages(const ProcessPages& process, std::uint64_t address) {
   for (int tries = 1;; ++tries) {
     if (process.advise(kMadvCollapse, address, kHugePage)) return true;
-    if (errno != EAGAIN || tries == kMaxTries) return false;
+    if (tries == kMaxTries || (errno != EAGAIN && errno != EINVAL)) return false;
+    if (errno == EINVAL) process.make_writable(address);
   }
 }
 

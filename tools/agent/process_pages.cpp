@@ -36,7 +36,8 @@ std::vector<Mapping> mappings_of(const std::string& proc, std::int64_t pid) {
 }
 
 ProcessPages::ProcessPages(const std::string& proc, std::int64_t pid)
-    : process_(static_cast<int>(syscall(SYS_pidfd_open, pid, 0))),
+    : pid_(pid),
+      process_(static_cast<int>(syscall(SYS_pidfd_open, pid, 0))),
       pagemap_(
           open((proc + '/' + std::to_string(pid) + "/pagemap").c_str(), O_RDONLY | O_CLOEXEC)) {}
 
@@ -50,6 +51,16 @@ bool ProcessPages::advise(int advice, std::uint64_t address, std::uint64_t size)
   // NOLINTNEXTLINE(performance-no-int-to-ptr): an address in the other process
   const iovec pages{reinterpret_cast<void*>(address), size};
   return syscall(SYS_process_madvise, process_.get(), &pages, 1, advice, 0) >= 0;
+}
+
+// MADV_POPULATE_WRITE works only in one's own process. process_vm_writev(2) first takes the write
+// fault in the other process, and then reads the source. Our source is the null pointer, so the
+// call ends with EFAULT before it has copied a byte.
+void ProcessPages::make_writable(std::uint64_t address) const {
+  const iovec unreadable{nullptr, 1};
+  // NOLINTNEXTLINE(performance-no-int-to-ptr): an address in the other process
+  const iovec page{reinterpret_cast<void*>(address), 1};
+  (void)process_vm_writev(static_cast<pid_t>(pid_), &unreadable, 1, &page, 1, 0);
 }
 
 }  // namespace tools::agent

@@ -54,8 +54,11 @@ class ProcessPages {
   bool read(std::uint64_t address, std::span<PageState> into) const;
   /// Calls process_madvise(2). False: errno says why.
   bool advise(int advice, std::uint64_t address, std::uint64_t size) const;
+  /// Makes the page at `address` writable for the process, as a write would, but writes nothing.
+  void make_writable(std::uint64_t address) const;
 
  private:
+  std::int64_t pid_;
   reactor::Fd process_, pagemap_;
 };
 
