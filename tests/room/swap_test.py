@@ -14,10 +14,10 @@ host: {unreachable_after: 2m}
 libvirt: {call_timeout: 1m}
 power: {manual_grace: 30s}
 hold: {manual: 30s}
-admission: {memory_reserve: 2080MiB}
+admission: {memory_reserve: 800MiB}
 memory: {reclaim: true, cold_after: 1m, swap_writes_per_day: 1000%}
 """
-SERVER_MIB, BALLAST_MIB = 3328, 1280  # the ballast is part of the reserve, until two large guests need its room
+SERVER_MIB, BALLAST_MIB = 3328, 1216  # unused huge pages make the servers small, until two large guests need their room
 MOVERS = {"vm1": "srv1", "vm2": "srv1", "vm3": "srv2"}  # of 512 MiB each; a host admits two of them without swap
 ROUNDS = 5  # on each server, with and without earlyoom
 
@@ -89,7 +89,7 @@ class Swap(Story):
 
     def test_3_guests_fill_their_memory(self):
         def boot(host):
-            on(host, f"mount -t ramfs ballast /mnt; head -c {BALLAST_MIB}M /dev/zero >/mnt/ballast")
+            on(host, f"echo 1 >/proc/sys/vm/drop_caches; sysctl vm.nr_hugepages={BALLAST_MIB // 2}")
             for vm in (name for name, home in MOVERS.items() if home == host):
                 room("guest", host, vm, "--memory", "512", "--cpu", "host-model")
                 soon(lambda: "ok" in room("order", host, vm, "load", "20", "20", "380", check=False), f"{vm} answers")
@@ -128,7 +128,7 @@ class Swap(Story):
         configure("reclaim", "false")
         configure("memory_reserve", "1360MiB")  # so two guests of 1 GiB fit only with swap
         configure("cold_after", "5m")
-        together(*(lambda host=host: on(host, "umount /mnt") for host in HOSTS))
+        together(*(lambda host=host: on(host, "sysctl vm.nr_hugepages=0") for host in HOSTS))
         run("sh", "-c", '"$0" in srv1 "cat >/srv/vms/programs.img" <"$1"', ROOM_TOOL, f"{self.programs}/initrd.img")
         for file in ("tools/dev/room/guests.py", "tests/room/guest_jobs.py"):
             for host in HOSTS:
