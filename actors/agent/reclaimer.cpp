@@ -19,9 +19,9 @@ std::int64_t max_debt_us(const GuestReading& guest) {
   constexpr std::int64_t kMinMs = 500, kMaxMs = 8'000;
   return std::clamp(guest.size.count * 1'000 / kSizeForASecond.count, kMinMs, kMaxMs) * 1'000;
 }
-// For each further millisecond that it waits, a guest gets this much back. Its own page faults
-// bring a fifth of that.
-constexpr Kib kGivenForMs{512};
+// For each further millisecond that it waits, a guest gets this much back. So a guest that only
+// waits gets all that an SSD can read. Its own page faults bring a tenth of that.
+constexpr Kib kGivenForMs{1024};
 // It keeps that for this part of `cold_after`. By then, the sample shows what it really uses.
 constexpr std::int64_t kFloorDivisor = 12;
 // After longer waits, the sample may be wrong, or the disk slow. The floor then counts as its need.
