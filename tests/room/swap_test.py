@@ -54,7 +54,7 @@ def on_both(*words):
 class Swap(Story):
     @classmethod
     def setUpClass(cls):
-        cls.programs = run(f"{REPO}/tools/dev/room/programs/make", limit=None).stdout.strip()
+        cls.programs = run(f"{REPO}/tools/dev/room/programs/make", limit=None).stdout.splitlines()[-1]
         os.environ["NEMURI_ROOM_DISK"] = f"{cls.programs}/disk.raw"
         os.environ["NEMURI_ROOM_MIB"] = str(SERVER_MIB)
         super().setUpClass()
@@ -114,12 +114,14 @@ class Swap(Story):
     def test_4_all_guests_grow_so_it_wakes(self):
         for vm in MOVERS:
             room("order", "srv1", vm, "load", "5", "10", "380")
-        self.said(actor="vm", name="vm3", text="migrated to srv2")
+        leaves = self.said(actor="migration", name="vm3", to="copying")
+        for vm in MOVERS:  # three busy guests leave the emulated core no time for the copy
+            room("order", "srv1", vm, "load", "0", "0")
+        self.said(leaves, actor="vm", name="vm3", text="migrated to srv2")
         soon(lambda: all(mib_in_swap(vm) < 8 for vm in vms().values()), "all have their memory back")
         self.assertRegex(on("srv1", "nemuri energy"), r"Written to swap.*\nsrv1 ")
         on("srv1", "nemuri inhibit srv2 --what sleep")
         for vm, host in MOVERS.items():
-            room("order", host, vm, "load", "0", "0")
             soon(lambda: "bad_pages" in room("order", host, vm, "verify", check=False), f"{vm} answers")
             self.assertIn("bad_pages=0", room("order", host, vm, "verify"))
             on(host, f"virsh 'destroy {vm}; undefine {vm}'")
