@@ -26,6 +26,10 @@ def configure(key, value):
     on("srv1", f"sed -i -E 's/\\b{key}: [^,}}]*/{key}: {value}/' /etc/nemuri/conf.yaml; systemctl reload nemuri")
 
 
+def use_zswap(host, is_on):
+    on(host, f"echo {int(is_on)} >/sys/module/zswap/parameters/enabled")
+
+
 def doctor():
     return on("srv1", "nemuri doctor", check=False)
 
@@ -101,6 +105,7 @@ class Swap(Story):
         configure("reclaim", "true")
 
     def test_3_then_they_share_a_host_and_the_other_one_sleeps(self):
+        use_zswap("srv1", False)  # it would keep all pages of these guests in RAM, because they compress so well
         on("srv1", quick_start(4))
         self.forget_controller()
         drain = self.said(name="srv2", text="is emptied step by step")
@@ -115,7 +120,9 @@ class Swap(Story):
         for vm in MOVERS:
             room("order", "srv1", vm, "load", "5", "10", "380")
         leaves = self.said(actor="migration", name="vm3", to="copying")
-        for vm in MOVERS:  # three busy guests leave the emulated core no time for the copy
+        # The hosts' QEMUs differ, so this is a precopy. The emulated core encrypts only about 2 MiB/s, which is less
+        # than the guest writes.
+        for vm in MOVERS:
             room("order", "srv1", vm, "load", "0", "0")
         self.said(leaves, actor="vm", name="vm3", text="migrated to srv2")
         soon(lambda: all(mib_in_swap(vm) < 8 for vm in vms().values()), "all have their memory back")
@@ -128,6 +135,7 @@ class Swap(Story):
 
     def test_5_a_database_regains_its_rate_within_two_minutes(self):
         configure("reclaim", "false")
+        use_zswap("srv1", True)
         configure("memory_reserve", "1360MiB")  # so two guests of 1 GiB fit only with swap
         configure("cold_after", "5m")
         together(*(lambda host=host: on(host, "sysctl vm.nr_hugepages=0") for host in HOSTS))
