@@ -21,12 +21,13 @@ struct Cgroup {
                  "some avg10=0.00 avg60=0.00 avg300=0.00 total=" + std::to_string(stall_us) + '\n');
     kernel.write("qemu/status", "VmSwap:\t " + std::to_string((size - mapped).count) + " kB\n");
     actors::agent::GuestReading out{.size = size, .resident = mapped};
-    reader.complete(out);
+    reader.complete(out, fault_us);
     return out;
   }
 
   FakeKernel kernel;
   Kib size = kMib * 1'000;
+  std::int64_t fault_us = 100;
   tools::agent::SwapReader reader{kernel.sys() + "/vm", kernel.sys() + "/qemu"};
 };
 
@@ -41,6 +42,8 @@ TEST_CASE_FIXTURE(Cgroup,
                   "cgroup: a guest's waits are its pressure, or its faults if those say more") {
   CHECK(read(kMib * 600, kMib * 400, {}, 10, 50'000).stall_us == 50'000);
   CHECK(read(kMib * 610, kMib * 390, {}, 1'010, 50'001).stall_us == 150'000);
+  fault_us = 900;
+  CHECK(read(kMib * 620, kMib * 380, {}, 1'110, 50'002).stall_us == 240'000);
 }
 
 TEST_CASE("cgroup: the parents of guests protect the sum, but the root stays as it is") {

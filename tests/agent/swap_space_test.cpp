@@ -101,6 +101,23 @@ TEST_CASE_FIXTURE(SwapHost, "swap: a kernel that cannot move a guest's memory th
   refuses("sda", "Linux 5.19");
 }
 
+TEST_CASE_FIXTURE(SwapHost, "swap: a page fault costs what the disks below it have lately taken") {
+  mapped("dm-0", "CRYPT-PLAIN-1", {"sda"});
+  approve("dm-0");
+  tools::agent::FaultLatency latency;
+  const auto after = [&](int reads, int took_ms) {
+    kernel.write("devices/pci0/ata1/block/sda/stat", "   " + std::to_string(reads) + "  7 80000  " +
+                                                         std::to_string(took_ms) + " 5 6 7 8 0\n");
+    latency.note(tools::agent::read_approved_swap(settings).reads);
+    return latency.us();
+  };
+  CHECK(after(1'000, 20) == 100);  // no disk counts as faster
+  CHECK(after(1'010, 90) == 100);  // too few reads
+  CHECK(after(1'200, 420) == 2'000);
+  CHECK(after(50, 3) == 2'000);  // the counters have begun again
+  CHECK(after(1'050, 303) == 300);
+}
+
 TEST_CASE("upgrade: a balloon of nemuri 1.0 is released only if all guests could fill their size") {
   const auto guest = [](Kib current, Kib resident) {
     return tools::agent::DomainCounters{.vm = {},

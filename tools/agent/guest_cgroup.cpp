@@ -12,10 +12,6 @@ namespace {
 
 constexpr std::int64_t kBytesOfKib = 1'024;
 
-// The pressure that Linux 6.1 reports for a guest misses most of its waits for swap (swap.md). So
-// each major fault counts with at least the latency of an SSD.
-constexpr std::int64_t kFaultUs = 100;
-
 Kib bytes_in(std::string_view stat, std::string_view key) {
   return {value_of(stat, key).value_or(0) / kBytesOfKib};
 }
@@ -38,16 +34,18 @@ SwapReader::SwapReader(std::string cgroup, std::string process)
 
 // Each page fault changes what QEMU has mapped. While that stays, the other counters need not be
 // read.
-void SwapReader::complete(actors::agent::GuestReading& reading) {
+void SwapReader::complete(actors::agent::GuestReading& reading, std::int64_t fault_us) {
   const bool has_changed = std::exchange(mapped_, reading.resident) != reading.resident;
-  if (has_changed || ++unchanged_ >= kMaxUnchanged) read_all();
+  if (has_changed || ++unchanged_ >= kMaxUnchanged) read_all(fault_us);
   if (reading.resident > Kib{}) reading.resident += unmapped_;
   reading.swapped = swapped_;
   reading.stall_us = stall_us_;
 }
 
-// VmSwap also counts the pages that were read back, but that the guest has not used since.
-void SwapReader::read_all() {
+// VmSwap also counts the pages that were read back, but that the guest has not used since. The
+// pressure that Linux 6.1 reports for a guest misses most of its waits for swap (swap.md), so the
+// major faults count instead if they say more.
+void SwapReader::read_all(std::int64_t fault_us) {
   unchanged_ = 0;
   const std::string stat = text_of(cgroup_ + "/memory.stat");
   const Kib not_mapped{value_of(text_of(process_ + "/status"), "VmSwap:").value_or(0)};
@@ -56,7 +54,7 @@ void SwapReader::read_all() {
   unmapped_ = not_mapped - swapped_;
   const std::int64_t faults = value_of(stat, "pgmajfault").value_or(faults_);
   const std::int64_t pressure_us = stall_us_in(cgroup_ + "/memory.pressure");
-  stall_us_ += std::max({(faults - std::exchange(faults_, faults)) * kFaultUs,
+  stall_us_ += std::max({(faults - std::exchange(faults_, faults)) * fault_us,
                          pressure_us - std::exchange(pressure_us_, pressure_us), std::int64_t{0}});
 }
 

@@ -20,8 +20,8 @@ class SwapReader {
   SwapReader(std::string cgroup, std::string process);
 
   /// Sets `swapped` and `stall_us`. Adds the pages that are in RAM, but not mapped by QEMU, to
-  /// `resident`. Call this each second.
-  void complete(actors::agent::GuestReading& reading);
+  /// `resident`. Call this each second. `fault_us`: see FaultLatency.
+  void complete(actors::agent::GuestReading& reading, std::int64_t fault_us);
   /// The space that the guest takes in swap. A page that is back in RAM may still have its place.
   actors::Kib slots() const { return slots_; }
   /// The next call reads all counters, because pages may have come back unnoticed.
@@ -29,7 +29,7 @@ class SwapReader {
 
  private:
   static constexpr int kMaxUnchanged = 10;
-  void read_all();
+  void read_all(std::int64_t fault_us);
 
   std::string cgroup_, process_;
   int unchanged_ = kMaxUnchanged;  ///< calls since read_all()

@@ -77,13 +77,14 @@ const actors::agent::GuestReadings& Reclaim::take(const actors::agent::HostMemor
     GuestReading& reading = readings_.emplace_back(
         GuestReading{domain.vm, domain.size, domain.process ? domain.process->resident : Kib{}});
     if (Guest* guest = looks ? guest_of(domain) : nullptr) {
-      guest->reader.complete(reading);
+      guest->reader.complete(reading, fault_latency_.us());
       slots += guest->reader.slots();
     }
   }
   if (now >= read_swap_at_) {
     read_swap_at_ = now + kReadSwapEvery;
     swap_ = read_approved_swap(settings_);
+    fault_latency_.note(swap_.reads);
     used_by_others_ = std::max(swap_.used - slots, Kib{});
   }
   if (!looks) return readings_;

@@ -59,6 +59,7 @@ class Reclaim {
   const AgentSettings& settings_;
   const actors::Kib ram_;
   ApprovedSwap swap_;
+  FaultLatency fault_latency_;
   actors::Kib used_by_others_;  ///< of the approved swap
   reactor::Instant read_swap_at_{};
   actors::agent::Reclaimer reclaimer_;

@@ -46,7 +46,19 @@ std::vector<Area> areas_in(std::string_view swaps) {
 struct Disks {
   Failure fault;
   bool is_encrypted = false;
+  DiskReads reads{};
 };
+
+// Source: Linux's Documentation/block/stat.rst.
+DiskReads reads_of(const path& disk) {
+  const std::string text = text_of(disk / "stat");
+  std::string_view rest = text;
+  const auto number = [&] { return actors::to_number(next_word(rest)).value_or(0); };
+  const std::int64_t count = number();
+  next_word(rest);  // merged reads
+  next_word(rest);  // sectors
+  return {count, number()};
+}
 
 // `disk`: the real folder in /sys of a device that lies on no other device.
 bool is_on_network(const path& disk) {
@@ -73,13 +85,14 @@ Disks disks_below(const path& device) {
     if (name.starts_with("zram") || name.starts_with("loop") || name.starts_with("zd"))
       return {name + " is no real disk"};
     if (read_number(disk / "queue/rotational") != 0) return {name + " is a rotating disk"};
-    return {};
+    return {.fault = {}, .reads = reads_of(disk)};
   }
   Disks out{.fault = {}, .is_encrypted = true};
   for (const std::string& one : lower) {
     const Disks below = disks_below(disk / "slaves" / one);
     if (below.fault) return below;
     out.is_encrypted &= below.is_encrypted;
+    out.reads.add(below.reads);
   }
   out.is_encrypted |= first_word(disk / "dm/uuid").starts_with("CRYPT-");
   return out;
@@ -132,11 +145,23 @@ ApprovedSwap read_approved_swap(const AgentSettings& settings) {
     if (disks.fault) space.fault = "nemuri refuses " + area.name + ": " + *disks.fault;
     space.size += area.size;
     out.used += area.used;
+    out.reads.add(disks.reads);
   }
   const Kib page{kSmallPage / 1'024};
   space.written = page * value_of(text_of(settings.proc + "/vmstat"), "pswpout").value_or(0);
   if (space.fault) space.size = out.used = {};
   return out;
+}
+
+// Linux counts whole milliseconds, so a mean needs enough reads. A counter falls if the swap gets
+// another disk, or if it overflows.
+void FaultLatency::note(const DiskReads& reads) {
+  constexpr std::int64_t kEnoughReads = 100, kUsOfMs = 1'000;
+  const DiskReads recent{reads.count - before_.count, reads.took_ms - before_.took_ms};
+  const bool has_fallen = recent.count < 0 || recent.took_ms < 0;
+  if (!has_fallen && recent.count < kEnoughReads) return;
+  if (!has_fallen) us_ = std::max(kLeastUs, recent.took_ms * kUsOfMs / recent.count);
+  before_ = reads;
 }
 
 }  // namespace tools::agent
