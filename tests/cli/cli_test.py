@@ -232,6 +232,14 @@ class Controller(WithController):
         self.assertRegex(nemuri("report", "--config", self.config, "--out", link).stdout, r"</html>\s*$")
         self.assertTrue(os.path.islink(link))
 
+    def test_energy_and_report_name_a_file_that_a_spreadsheet_has_saved(self):
+        os.makedirs(f"{self.state}/energy")
+        now = int(time.time())
+        with open(f"{self.state}/energy/{time.strftime('%Y-%m-%d', time.gmtime(now))}.csv", "w", encoding="utf-8") as out:
+            out.write(f"names of the columns\r\n{now};s1;0;0;36000;0;0;0;3600000;36000;60000;0;0;0\r\n")
+        for command in (["energy"], ["report", "--out", f"{self.folder}/report.html"]):
+            self.assertIn("damaged lines skipped", nemuri(*command, "--config", self.config).stderr)
+
     def test_calibrate_as_json(self):
         os.makedirs(f"{self.state}/energy")
         now = int(time.time())

@@ -199,6 +199,15 @@ int print_power_line(const std::string& host, const daemon::PowerLine& line) {
   return print_answer(out);
 }
 
+void warn_of_skipped_lines(const char* command, const std::string& folder, std::int64_t lines) {
+  if (lines == 0) return;
+  fmt::print(
+      stderr,
+      "nemuri {}: damaged lines skipped in {}: {}; if a spreadsheet or an editor has saved a "
+      "file there, restore it\n",
+      command, folder, lines);
+}
+
 int no_figures(const char* command, const std::string& folder) {
   if (access(folder.c_str(), R_OK) != 0 && errno == EACCES)
     return fail(command, folder + " cannot be read: Permission denied; type the command as root");
@@ -223,9 +232,8 @@ int print_energy(const EnergyOptions& options) {
     return 0;
   }
   const Use use = read_use(folder, since);
+  warn_of_skipped_lines("energy", folder, use.damaged);
   if (use.pool.covered_ms == 0 && !(savings && options.json)) return no_figures("energy", folder);
-  if (use.damaged > 0)
-    fmt::print(stderr, "nemuri energy: damaged lines skipped in {}: {}\n", folder, use.damaged);
   const bool by_vm = options.by == "vm";
   const Use vms =
       by_vm ? read_use(folder + "/vms", since + (wall_clock() - since) % std::chrono::hours{1})
@@ -248,8 +256,9 @@ int write_report(const EnergyOptions& options) {
   const std::string folder = config->drivers.state_dir + "/energy";
   const reactor::Duration now = wall_clock();
   PoolReport report{now};
-  drivers::energy::MinuteFiles{folder}.read(now - reactor::Duration{options.since_ms},
-                                            [&](const auto& minute) { report.add(minute); });
+  const std::int64_t damaged = drivers::energy::MinuteFiles{folder}.read(
+      now - reactor::Duration{options.since_ms}, [&](const auto& minute) { report.add(minute); });
+  warn_of_skipped_lines("report", folder, damaged);
   if (report.empty()) return no_figures("report", folder);
   const std::string page = report::page(report.made(config->settings.pool));
   const auto written = sim::write_file(options.out, page);
