@@ -49,7 +49,8 @@ struct Disks {
   DiskReads reads{};
 };
 
-// Source: Linux's Documentation/block/stat.rst.
+// Returns the disk's counters of reads. They are the first and the fourth number of its file `stat`
+// (Linux's Documentation/block/stat.rst).
 DiskReads reads_of(const path& disk) {
   const std::string text = text_of(disk / "stat");
   std::string_view rest = text;
@@ -153,8 +154,8 @@ ApprovedSwap read_approved_swap(const AgentSettings& settings) {
   return out;
 }
 
-// Linux counts whole milliseconds, so a mean needs enough reads. A counter falls if the swap gets
-// another disk, or if it overflows.
+// Takes a new mean when enough reads have come, because Linux counts only whole milliseconds. Keeps
+// the old mean if a counter has fallen, as after an overflow or a change of the swap's disks.
 void FaultLatency::note(const DiskReads& reads) {
   constexpr std::int64_t kEnoughReads = 100, kUsOfMs = 1'000;
   const DiskReads recent{reads.count - before_.count, reads.took_ms - before_.took_ms};

@@ -26,7 +26,8 @@ struct ApprovedSwap {
 /// Reads only small files of /proc and /sys.
 ApprovedSwap read_approved_swap(const AgentSettings& settings);
 
-/// How long a guest waits for one major page fault: the recent mean latency of the swap's disks.
+/// Estimates how long a guest waits for one major page fault, as the recent mean latency of the
+/// swap's disks. Linux 6.1 does not report that wait, and a fixed time would hide a slow disk.
 class FaultLatency {
  public:
   void note(const DiskReads& reads);
