@@ -20,11 +20,11 @@ Message about_connection(const Message& call, Peer& peer) {
   Decoder in{call.body};
   Encoder out;
   if (call.procedure == proc::auth_list) out.number(1).number(0);  // one method: none
-  if (call.procedure == proc::supports_feature)
+  if (call.procedure == proc::connect_supports_feature)
     out.number(in.number() <= kLastKnownFeature ? 1 : 0);
-  if (call.procedure == proc::get_uri) out.text("qemu:///system");
-  if (call.procedure == proc::is_secure) out.number(1);
-  if (call.procedure != proc::open) return out.reply();
+  if (call.procedure == proc::connect_get_uri) out.text("qemu:///system");
+  if (call.procedure == proc::connect_is_secure) out.number(1);
+  if (call.procedure != proc::connect_open) return out.reply();
   if (const std::string name = in.optional_text();
       !name.empty() && !name.starts_with("qemu:///system"))
     return failure(VIR_ERR_NO_CONNECT, "this socket serves only qemu:///system; see nemuri uri");
@@ -35,7 +35,7 @@ Message about_connection(const Message& call, Peer& peer) {
 bool asks_for_secrets(const Message& call) {
   Decoder in{call.body};
   in.domain();
-  return call.procedure == proc::get_xml && (in.number() & VIR_DOMAIN_XML_SECURE) != 0;
+  return call.procedure == proc::domain_get_xml_desc && (in.number() & VIR_DOMAIN_XML_SECURE) != 0;
 }
 
 const char* advice_for(Route route) {
@@ -155,7 +155,8 @@ Call::Step Call::relay_stream() {
     }
     peer_.send(as_reply(std::move(next)));
   }
-  if (request_.procedure == proc::upload) ++shared_.volume_changes;  // its format may be new
+  if (request_.procedure == proc::storage_vol_upload)
+    ++shared_.volume_changes;  // its format may be new
   co_return Unit{};
 }
 

@@ -98,16 +98,16 @@ std::optional<Message> read_vcpus(std::uint32_t flags, const std::string& defini
 std::optional<Message> read_definition(std::uint32_t procedure, Decoder in,
                                        const KeptDefinition& kept) {
   switch (procedure) {
-    case proc::get_xml:
+    case proc::domain_get_xml_desc:
       return Encoder{}
           .text((in.number() & VIR_DOMAIN_XML_SECURE) != 0 ? kept.xml
                                                            : xml::without_secrets(kept.xml))
           .reply();
-    case proc::get_metadata: return read_metadata(in, kept.xml);
-    case proc::get_vcpus: return read_vcpus(in.number(), kept.xml);
-    case proc::get_security_label: return Encoder{}.number(1).number(0).number(0).reply();
-    case proc::is_updated:
-    case proc::get_messages: return zeros(1);
+    case proc::domain_get_metadata: return read_metadata(in, kept.xml);
+    case proc::domain_get_vcpus_flags: return read_vcpus(in.number(), kept.xml);
+    case proc::domain_get_security_label: return Encoder{}.number(1).number(0).number(0).reply();
+    case proc::domain_is_updated:
+    case proc::domain_get_messages: return zeros(1);
     default: return std::nullopt;
   }
 }
@@ -178,22 +178,24 @@ std::vector<PoolVm> Directory::select(std::uint32_t flags) const {
 }
 
 Message Directory::list(const Message& call) {
-  if (call.procedure >= proc::lookup_by_id && call.procedure <= proc::lookup_by_uuid)
+  if (call.procedure >= proc::domain_lookup_by_id && call.procedure <= proc::domain_lookup_by_uuid)
     return look_up(call);
   Decoder in{call.body};
   const std::size_t wanted = in.number();
   Encoder out;
-  if (call.procedure == proc::list_all) {
+  if (call.procedure == proc::connect_list_all_domains) {
     const std::vector<PoolVm> vms = select(in.number());
     out.number(wanted != 0 ? vms.size() : 0);
     for (const PoolVm& vm : vms)
       if (wanted != 0) out.domain(domain_of(vm));
     return out.number(vms.size()).reply();
   }
-  const bool active = call.procedure == proc::count_active || call.procedure == proc::list_active;
+  const bool active = call.procedure == proc::connect_num_of_domains ||
+                      call.procedure == proc::connect_list_domains;
   std::vector<PoolVm> vms =
       select(active ? VIR_CONNECT_LIST_DOMAINS_ACTIVE : VIR_CONNECT_LIST_DOMAINS_INACTIVE);
-  if (call.procedure == proc::count_active || call.procedure == proc::count_inactive)
+  if (call.procedure == proc::connect_num_of_domains ||
+      call.procedure == proc::connect_num_of_defined_domains)
     return number_reply(vms.size());
   vms.resize(std::min(vms.size(), wanted));
   out.number(vms.size());
@@ -205,12 +207,12 @@ Message Directory::list(const Message& call) {
 // Hosts that were set up apart may each have a VM with one name.
 Message Directory::look_up(const Message& call) {
   Decoder in{call.body};
-  if (call.procedure == proc::lookup_by_uuid) {
+  if (call.procedure == proc::domain_lookup_by_uuid) {
     const VmId id = in.uuid();
     const auto vm = broker_.find(id);
     return vm ? Encoder{}.domain(domain_of(*vm)).reply() : no_such_vm(id.text());
   }
-  const bool by_id = call.procedure == proc::lookup_by_id;
+  const bool by_id = call.procedure == proc::domain_lookup_by_id;
   const std::string word = by_id ? std::to_string(in.number()) : actors::clean_name(in.text());
   std::vector<PoolVm> vms = broker_.vms();
   std::erase_if(vms, [&](const PoolVm& vm) {
@@ -224,15 +226,16 @@ Message Directory::look_up(const Message& call) {
 
 std::optional<Message> Directory::read(const Message& call, const PoolVm& vm) {
   constexpr std::size_t kJobInfoWords = 23;
-  if (call.procedure == proc::get_messages && vm.active && vm.reachability != Reachability::seen)
+  if (call.procedure == proc::domain_get_messages && vm.active &&
+      vm.reachability != Reachability::seen)
     return failure_message(vm);
   switch (call.procedure) {
-    case proc::get_state: return Encoder{}.number(state_of(vm)).number(0).reply();
-    case proc::is_active: return number_reply(vm.active ? 1 : 0);
-    case proc::has_managed_save: return number_reply(vm.saved ? 1 : 0);
-    case proc::get_os_type: return Encoder{}.text("hvm").reply();
-    case proc::get_job_info: return zeros(kJobInfoWords);
-    case proc::get_job_stats: return zeros(2);
+    case proc::domain_get_state: return Encoder{}.number(state_of(vm)).number(0).reply();
+    case proc::domain_is_active: return number_reply(vm.active ? 1 : 0);
+    case proc::domain_has_managed_save_image: return number_reply(vm.saved ? 1 : 0);
+    case proc::domain_get_os_type: return Encoder{}.text("hvm").reply();
+    case proc::domain_get_job_info: return zeros(kJobInfoWords);
+    case proc::domain_get_job_stats: return zeros(2);
     default: break;
   }
   const KeptDefinition* kept = broker_.definitions().find(vm.id);
@@ -242,10 +245,10 @@ std::optional<Message> Directory::read(const Message& call, const PoolVm& vm) {
     return has ? std::nullopt : std::optional{zeros(words)};
   };
   switch (call.procedure) {
-    case proc::get_autostart: return number_reply(kept->autostart ? 1 : 0);
-    case proc::is_persistent: return number_reply(kept->persistent ? 1 : 0);
-    case proc::get_max_memory: return Encoder{}.hyper(memory).reply();
-    case proc::get_info:
+    case proc::domain_get_autostart: return number_reply(kept->autostart ? 1 : 0);
+    case proc::domain_is_persistent: return number_reply(kept->persistent ? 1 : 0);
+    case proc::domain_get_max_memory: return Encoder{}.hyper(memory).reply();
+    case proc::domain_get_info:
       return Encoder{}
           .number(state_of(vm))
           .hyper(memory)
@@ -253,10 +256,10 @@ std::optional<Message> Directory::read(const Message& call, const PoolVm& vm) {
           .number(static_cast<std::uint16_t>(kept->summary.vcpus))
           .hyper(0)
           .reply();
-    case proc::count_snapshots:
-    case proc::has_current_snapshot: return none_unless(kept->has_snapshots, 1);
-    case proc::list_snapshots: return none_unless(kept->has_snapshots, 2);
-    case proc::list_checkpoints: return none_unless(kept->has_checkpoints, 2);
+    case proc::domain_snapshot_num:
+    case proc::domain_has_current_snapshot: return none_unless(kept->has_snapshots, 1);
+    case proc::domain_list_all_snapshots: return none_unless(kept->has_snapshots, 2);
+    case proc::domain_list_all_checkpoints: return none_unless(kept->has_checkpoints, 2);
     default: break;
   }
   Decoder in{call.body};

@@ -8,9 +8,11 @@ namespace drivers::gateway {
 
 // While a VM migrates, only its end is news. The rest may also come after the core has finished.
 bool is_of_migration(const Message& event, bool vm_migrates) {
-  if (event.procedure == proc::agent_event || event.procedure == proc::job_event)
+  if (event.procedure == proc::domain_event_callback_agent_lifecycle ||
+      event.procedure == proc::domain_event_callback_job_completed)
     return vm_migrates;
-  if (event.procedure != proc::lifecycle_event) return event.procedure == proc::iteration_event;
+  if (event.procedure != proc::domain_event_callback_lifecycle)
+    return event.procedure == proc::domain_event_callback_migration_iteration;
   Decoder in{event.body};
   in.number();
   in.domain();
@@ -101,12 +103,13 @@ void Events::take(const HostId& host, Message event) {
   const auto id = event.program == Program::remote ? id_for(host, event) : std::nullopt;
   if (!id) return;
   event.body.replace(0, 4, Encoder{}.number(*id).take());
-  if (subscription_of(event) != proc::subscribe_to_domains)
+  if (subscription_of(event) != proc::connect_domain_event_callback_register_any)
     return host == peer_.any_host() ? peer_.send(event) : void();
   const VmId vm = Decoder{std::string_view{event.body}.substr(4)}.domain().vm;
   const auto known = shared_.broker.find(vm);
   if (is_of_migration(event, known && known->migrates)) return;
-  if (event.procedure != proc::lifecycle_event) return pass_on(host, std::move(event));
+  if (event.procedure != proc::domain_event_callback_lifecycle)
+    return pass_on(host, std::move(event));
   held_.emplace(host, Held{std::move(event), shared_.broker.refresh(host, vm)});
 }
 

@@ -52,7 +52,7 @@ bool needs_no_change(const Message& call, const Fault& fault) {
   constexpr auto kCodes =
       std::to_array<std::uint32_t>({VIR_ERR_OK, VIR_ERR_OPERATION_INVALID, VIR_ERR_NO_STORAGE_POOL,
                                     VIR_ERR_NO_NETWORK, VIR_ERR_NO_NWFILTER, VIR_ERR_NO_SECRET});
-  return call.procedure == proc::pool_delete || std::ranges::count(kCodes, fault.code) > 0;
+  return call.procedure == proc::storage_pool_delete || std::ranges::count(kCodes, fault.code) > 0;
 }
 
 void set_uuid(Message& definition, const VmId& uuid) {
@@ -107,8 +107,8 @@ Call::Reply Call::read_host(Message call) {
 // After its refresh, a client expects all hosts to know the new files.
 void Call::remember(const Message& call, const Message& reply) {
   constexpr std::size_t kMaxBytes = 64 << 10;
-  if (call.procedure == proc::pool_refresh) ++shared_.volume_changes;
-  if (!reply.ok() || call.procedure == proc::secret_value ||
+  if (call.procedure == proc::storage_pool_refresh) ++shared_.volume_changes;
+  if (!reply.ok() || call.procedure == proc::secret_get_value ||
       call.body.size() + reply.body.size() > kMaxBytes)
     return;
   if (shared_.last_answers.size() >= kMaxRemembered)
@@ -122,7 +122,8 @@ Call::Reply Call::find_by_uuid() {
   const auto name = broker_.object_name(uuid.text());
   if (!name) co_return co_await read_host(request_);
   const Message by_name = Encoder{}.text(*name).call(
-      request_.procedure == proc::network_by_uuid ? proc::network_lookup : proc::pool_lookup);
+      request_.procedure == proc::network_lookup_by_uuid ? proc::network_lookup_by_name
+                                                         : proc::storage_pool_lookup_by_name);
   Message reply = co_await read_host(by_name);
   if (reply.ok()) reply = Encoder{}.text(*name).uuid(uuid).reply();
   co_return reply;
@@ -176,7 +177,8 @@ reactor::Task<bool> Call::is_on_local_devices(HostId host) {
   Decoder in{request_.body};
   std::string definition = in.text();
   if (procedure_.route == Route::shared_change) {
-    const Message call = Encoder{}.text(definition).uuid(in.uuid()).number(0).call(proc::pool_xml);
+    const Message call =
+        Encoder{}.text(definition).uuid(in.uuid()).number(0).call(proc::storage_pool_get_xml_desc);
     const auto reply = co_await ask_by_name(host, call, kHostAnswers);
     if (!reply.ok()) co_return true;
     definition = Decoder{reply.value().body}.text();
@@ -192,7 +194,7 @@ Call::Reply Call::change_volume() {
   const HostId host = grant.value().hosts.front();
   co_await refresh_volumes(host);
   Message reply = co_await forward(host);
-  if (request_.procedure == proc::download) co_return reply;
+  if (request_.procedure == proc::storage_vol_download) co_return reply;
   if (shared_.refreshed_at[host] == shared_.volume_changes++) ++shared_.refreshed_at[host];
   shared_.last_answers.clear();
   if (procedure_.object == Object::pool) note_volume(host, reply);
@@ -254,8 +256,10 @@ Call::Attempt Call::ask_by_name(HostId host, Message call, std::optional<reactor
 Call::Step Call::refresh_volumes(HostId host) {
   const std::int64_t changes = shared_.volume_changes;
   if (shared_.refreshed_at[host] == changes || peer_.open_flags != 0) co_return Unit{};
-  const Message list =
-      Encoder{}.number(1).number(VIR_CONNECT_LIST_STORAGE_POOLS_ACTIVE).call(proc::list_pools);
+  const Message list = Encoder{}
+                           .number(1)
+                           .number(VIR_CONNECT_LIST_STORAGE_POOLS_ACTIVE)
+                           .call(proc::connect_list_all_storage_pools);
   const reactor::Instant end = now() + kStorageTimeout;
   const auto pools = co_await ask(host, list, kStorageTimeout);
   if (!pools.ok() || !pools.value().ok()) co_return Unit{};
@@ -263,7 +267,7 @@ Call::Step Call::refresh_volumes(HostId host) {
   bool complete = true;
   for (std::uint32_t left = in.number(); left > 0 && in.ok() && now() < end; --left) {
     const Message refresh =
-        Encoder{}.text(in.text()).uuid(in.uuid()).number(0).call(proc::pool_refresh);
+        Encoder{}.text(in.text()).uuid(in.uuid()).number(0).call(proc::storage_pool_refresh);
     const auto done = co_await ask(host, refresh, end - now());
     if (!done.ok()) co_return Unit{};
     complete = complete && done.value().ok();

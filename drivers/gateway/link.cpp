@@ -36,7 +36,8 @@ Link::Link(reactor::Loop& loop, HostId host, const reactor::Result<std::string>&
     error_ = uri.error();
     return;
   }
-  open_call_ = Encoder{}.number(1).text(net::local_uri(uri.value())).number(flags).call(proc::open);
+  open_call_ =
+      Encoder{}.number(1).text(net::local_uri(uri.value())).number(flags).call(proc::connect_open);
   open_timeout_.start(kOpenTimeout);
   const std::string own = net::parameter_of(uri.value(), "pkipath");
   connect(uri.value(), own.empty() ? pki_path : own);

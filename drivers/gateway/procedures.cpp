@@ -11,61 +11,256 @@ namespace {
 std::map<std::uint32_t, Procedure> make_table() {
   using enum Route;
   using enum Object;
+  using namespace proc;
   std::map<std::uint32_t, Procedure> out;
-  const auto add = [&](Procedure procedure, auto... numbers) {
-    (out.emplace(numbers, procedure), ...);
+  const auto add = [&](Procedure procedure, std::initializer_list<std::uint32_t> numbers) {
+    for (const std::uint32_t number : numbers)
+      out.emplace(number, procedure);
   };
-  add({connection}, 1, 2, 60, 66, 110, 149, 360, 361);
-  add({list}, 21, 22, 23, 24, 25, 37, 51, 273);
-  add({stats}, 344);
+  add({connection},
+      {connect_open, connect_close, connect_supports_feature, auth_list, connect_get_uri,
+       connect_is_secure, connect_register_close_callback, connect_unregister_close_callback});
+  add({list}, {connect_list_defined_domains, domain_lookup_by_id, domain_lookup_by_name,
+               domain_lookup_by_uuid, connect_num_of_defined_domains, connect_list_domains,
+               connect_num_of_domains, connect_list_all_domains});
+  add({stats}, {connect_get_all_domain_stats});
   // Getters.
-  add({vm_read}, 14, 15, 16, 17, 18, 19, 20, 56, 57, 64, 65, 121, 150, 151, 159, 163, 183, 194, 198,
-      200, 202, 206, 212, 223, 229, 230, 238, 243, 253, 255, 257, 262, 263, 265, 278, 280, 298, 351,
-      353, 365, 388, 396, 422, 426, 449);
+  add({vm_read}, {domain_get_xml_desc,
+                  domain_get_autostart,
+                  domain_get_info,
+                  domain_get_max_memory,
+                  domain_get_max_vcpus,
+                  domain_get_os_type,
+                  domain_get_vcpus,
+                  domain_get_scheduler_type,
+                  domain_get_scheduler_parameters,
+                  domain_block_stats,
+                  domain_interface_stats,
+                  domain_get_security_label,
+                  domain_is_active,
+                  domain_is_persistent,
+                  domain_memory_stats,
+                  domain_get_job_info,
+                  domain_has_managed_save_image,
+                  domain_get_block_info,
+                  domain_get_memory_parameters,
+                  domain_get_vcpus_flags,
+                  domain_is_updated,
+                  domain_get_blkio_parameters,
+                  domain_get_state,
+                  domain_get_scheduler_parameters_flags,
+                  domain_get_control_info,
+                  domain_get_vcpu_pin_info,
+                  domain_get_block_job_info,
+                  domain_block_stats_flags,
+                  domain_get_block_io_tune,
+                  domain_get_numa_parameters,
+                  domain_get_interface_parameters,
+                  domain_get_cpu_stats,
+                  domain_get_disk_errors,
+                  domain_get_metadata,
+                  domain_get_security_label_list,
+                  domain_get_emulator_pin_info,
+                  domain_get_job_stats,
+                  domain_get_iothread_info,
+                  domain_interface_addresses,
+                  domain_get_perf_events,
+                  domain_managed_save_get_xml_desc,
+                  domain_get_launch_security_info,
+                  domain_backup_get_xml_desc,
+                  domain_get_messages,
+                  domain_get_autostart_once});
   // Monitoring also peeks, asks the guest's agent, and sets the period of statistics.
-  add({vm_read}, 103, 104, 211, 242, 277, 299, 308, 337, 349, 371, 387, 418, 420, 424, 427);
-  add({snapshot_read}, 187, 188, 189, 190, 191, 274, 413, 415);
-  add({snapshot_read, snapshot}, 186, 244, 246, 247, 271, 272, 275, 412, 414, 416);
-  add({vm_change, snapshot}, 192, 193, 417);
-  add({vm_change, running_vm}, 12, 27, 28, 33, 34, 234, 258, 335, 336);
-  add({disk_change}, 8, 160, 174);
-  add({start}, 9, 196);
-  add({define}, 10, 11, 350);
-  add({graphics}, 249, 343);
+  add({vm_read},
+      {domain_block_peek, domain_memory_peek, domain_screenshot, domain_migrate_get_max_speed,
+       domain_get_hostname, domain_migrate_get_compression_cache, domain_set_memory_stats_period,
+       domain_get_time, domain_get_fsinfo, domain_get_guest_vcpus, domain_migrate_get_max_downtime,
+       domain_get_guest_info, domain_agent_set_response_timeout, domain_authorized_ssh_keys_get,
+       domain_start_dirty_rate_calc});
+  add({snapshot_read},
+      {domain_snapshot_num, domain_snapshot_list_names, domain_snapshot_lookup_by_name,
+       domain_has_current_snapshot, domain_snapshot_current, domain_list_all_snapshots,
+       domain_list_all_checkpoints, domain_checkpoint_lookup_by_name});
+  add({snapshot_read, snapshot},
+      {domain_snapshot_get_xml_desc, domain_snapshot_get_parent, domain_snapshot_num_children,
+       domain_snapshot_list_children_names, domain_snapshot_is_current,
+       domain_snapshot_has_metadata, domain_snapshot_list_all_children,
+       domain_checkpoint_get_xml_desc, domain_checkpoint_list_all_children,
+       domain_checkpoint_get_parent});
+  add({vm_change, snapshot},
+      {domain_revert_to_snapshot, domain_snapshot_delete, domain_checkpoint_delete});
+  add({vm_change, running_vm},
+      {domain_destroy, domain_reboot, domain_resume, domain_shutdown, domain_suspend,
+       domain_destroy_flags, domain_shutdown_flags, domain_fsfreeze, domain_fsthaw});
+  add({disk_change},
+      {domain_attach_device, domain_attach_device_flags, domain_update_device_flags});
+  add({start}, {domain_create, domain_create_with_flags});
+  add({define}, {domain_create_xml, domain_define_xml, domain_define_xml_flags});
+  add({graphics}, {domain_open_graphics, domain_open_graphics_fd});
   // The node.
-  add({host_read}, 3, 4, 5, 6, 7, 59, 101, 102, 122, 135, 136, 157, 158, 162, 203, 227, 228, 289,
-      293, 312, 340, 342, 393, 394, 395);
+  add({host_read}, {connect_get_type,
+                    connect_get_version,
+                    connect_get_max_vcpus,
+                    node_get_info,
+                    connect_get_capabilities,
+                    connect_get_hostname,
+                    node_get_cells_free_memory,
+                    node_get_free_memory,
+                    node_get_security_model,
+                    connect_domain_xml_from_native,
+                    connect_domain_xml_to_native,
+                    connect_get_lib_version,
+                    connect_compare_cpu,
+                    connect_baseline_cpu,
+                    connect_get_sysinfo,
+                    node_get_cpu_stats,
+                    node_get_memory_stats,
+                    node_get_memory_parameters,
+                    node_get_cpu_map,
+                    connect_get_cpu_model_names,
+                    node_get_free_pages,
+                    connect_get_domain_capabilities,
+                    connect_compare_hypervisor_cpu,
+                    connect_baseline_hypervisor_cpu,
+                    node_get_sev_info});
   // Its devices and interfaces.
-  add({host_read}, 111, 112, 113, 114, 115, 116, 117, 126, 127, 128, 129, 130, 137, 138, 156, 284,
-      285, 297, 433, 435, 436);
+  add({host_read}, {node_num_of_devices,
+                    node_list_devices,
+                    node_device_lookup_by_name,
+                    node_device_get_xml_desc,
+                    node_device_get_parent,
+                    node_device_num_of_caps,
+                    node_device_list_caps,
+                    connect_num_of_interfaces,
+                    connect_list_interfaces,
+                    interface_lookup_by_name,
+                    interface_lookup_by_mac_string,
+                    interface_get_xml_desc,
+                    connect_num_of_defined_interfaces,
+                    connect_list_defined_interfaces,
+                    interface_is_active,
+                    connect_list_all_interfaces,
+                    connect_list_all_node_devices,
+                    node_device_lookup_scsi_host_by_wwn,
+                    node_device_get_autostart,
+                    node_device_is_persistent,
+                    node_device_is_active});
   // Lists and lookups of shared objects.
-  add({host_read}, 36, 38, 46, 50, 52, 71, 72, 73, 74, 75, 84, 139, 140, 141, 143, 145, 147, 175,
-      176, 178, 179, 281, 283, 286, 287, 391, 397, 398, 401, 403);
-  add({host_read, network}, 43, 44, 45, 152, 153, 341, 404, 405, 407, 409, 445);
-  add({host_read, filter}, 177);
-  add({host_read, pool}, 83, 87, 88, 89, 154, 155);
-  add({uuid_lookup}, 47, 85);
-  add({volume_lookup}, 96, 97);
-  add({volume_lookup, pool}, 95);
-  add({volume_read, pool}, 91, 92, 282);
-  add({volume_read, volume}, 86, 98, 99, 100, 378);
-  add({volume_change, pool}, 93, 125);
-  add({volume_change, volume}, 94, 165, 208, 209, 259, 260);
-  add({shared_define, pool}, 76, 77);
-  add({shared_define, network}, 40, 41, 432, 437);
-  add({shared_define, filter}, 180, 431);
-  add({shared_define}, 142);
-  add({shared_change, pool}, 78, 79, 80, 81, 82, 90);
-  add({shared_change, network}, 39, 42, 48, 49, 291, 444);
-  add({shared_change, filter}, 181);
-  add({shared_change}, 144, 146);
-  add({subscribe}, 313, 316, 368, 374, 380);
-  add({unsubscribe}, 314, 317, 369, 375, 381);
-  add({migration}, 61, 62, 63, 108, 109, 148, 213, 214, 215, 216, 217, 218, 302, 303, 304, 305, 306,
-      307, 364);
-  add({saved_memory}, 54, 55, 182, 232, 233, 235, 236, 440, 441);
-  add({one_host}, 105, 106, 118, 119, 120, 123, 124, 131, 132, 133, 134, 167, 168, 220, 221, 222,
-      250, 288, 301, 309, 310, 347, 399, 400, 406, 408, 410, 419, 428, 429, 430, 434, 443, 447);
+  add({host_read}, {connect_list_defined_networks,
+                    connect_list_networks,
+                    network_lookup_by_name,
+                    connect_num_of_defined_networks,
+                    connect_num_of_networks,
+                    connect_num_of_storage_pools,
+                    connect_list_storage_pools,
+                    connect_num_of_defined_storage_pools,
+                    connect_list_defined_storage_pools,
+                    connect_find_storage_pool_sources,
+                    storage_pool_lookup_by_name,
+                    connect_num_of_secrets,
+                    connect_list_secrets,
+                    secret_lookup_by_uuid,
+                    secret_get_xml_desc,
+                    secret_get_value,
+                    secret_lookup_by_usage,
+                    nwfilter_lookup_by_name,
+                    nwfilter_lookup_by_uuid,
+                    connect_num_of_nwfilters,
+                    connect_list_nwfilters,
+                    connect_list_all_storage_pools,
+                    connect_list_all_networks,
+                    connect_list_all_nwfilters,
+                    connect_list_all_secrets,
+                    storage_pool_lookup_by_target_path,
+                    nwfilter_binding_lookup_by_port_dev,
+                    nwfilter_binding_get_xml_desc,
+                    connect_list_all_nwfilter_bindings,
+                    connect_get_storage_pool_capabilities});
+  add({host_read, network},
+      {network_get_xml_desc, network_get_autostart, network_get_bridge_name, network_is_active,
+       network_is_persistent, network_get_dhcp_leases, network_list_all_ports,
+       network_port_lookup_by_uuid, network_port_get_parameters, network_port_get_xml_desc,
+       network_get_metadata});
+  add({host_read, filter}, {nwfilter_get_xml_desc});
+  add({host_read, pool},
+      {storage_pool_refresh, storage_pool_get_info, storage_pool_get_xml_desc,
+       storage_pool_get_autostart, storage_pool_is_active, storage_pool_is_persistent});
+  add({uuid_lookup}, {network_lookup_by_uuid, storage_pool_lookup_by_uuid});
+  add({volume_lookup}, {storage_vol_lookup_by_key, storage_vol_lookup_by_path});
+  add({volume_lookup, pool}, {storage_vol_lookup_by_name});
+  add({volume_read, pool},
+      {storage_pool_num_of_volumes, storage_pool_list_volumes, storage_pool_list_all_volumes});
+  add({volume_read, volume},
+      {storage_pool_lookup_by_volume, storage_vol_get_info, storage_vol_get_xml_desc,
+       storage_vol_get_path, storage_vol_get_info_flags});
+  add({volume_change, pool}, {storage_vol_create_xml, storage_vol_create_xml_from});
+  add({volume_change, volume},
+      {storage_vol_delete, storage_vol_wipe, storage_vol_upload, storage_vol_download,
+       storage_vol_wipe_pattern, storage_vol_resize});
+  add({shared_define, pool}, {storage_pool_create_xml, storage_pool_define_xml});
+  add({shared_define, network},
+      {network_create_xml, network_define_xml, network_define_xml_flags, network_create_xml_flags});
+  add({shared_define, filter}, {nwfilter_define_xml, nwfilter_define_xml_flags});
+  add({shared_define}, {secret_define_xml});
+  add({shared_change, pool},
+      {storage_pool_create, storage_pool_build, storage_pool_destroy, storage_pool_delete,
+       storage_pool_undefine, storage_pool_set_autostart});
+  add({shared_change, network}, {network_create, network_destroy, network_set_autostart,
+                                 network_undefine, network_update, network_set_metadata});
+  add({shared_change, filter}, {nwfilter_undefine});
+  add({shared_change}, {secret_set_value, secret_undefine});
+  add({subscribe}, {connect_network_event_register_any, connect_domain_event_callback_register_any,
+                    connect_storage_pool_event_register_any, connect_node_device_event_register_any,
+                    connect_secret_event_register_any});
+  add({unsubscribe},
+      {connect_network_event_deregister_any, connect_domain_event_callback_deregister_any,
+       connect_storage_pool_event_deregister_any, connect_node_device_event_deregister_any,
+       connect_secret_event_deregister_any});
+  add({migration}, {domain_migrate_prepare, domain_migrate_perform, domain_migrate_finish,
+                    domain_migrate_prepare2, domain_migrate_finish2, domain_migrate_prepare_tunnel,
+                    domain_migrate_begin3, domain_migrate_prepare3, domain_migrate_prepare_tunnel3,
+                    domain_migrate_perform3, domain_migrate_finish3, domain_migrate_confirm3,
+                    domain_migrate_begin3_params, domain_migrate_prepare3_params,
+                    domain_migrate_prepare_tunnel3_params, domain_migrate_perform3_params,
+                    domain_migrate_finish3_params, domain_migrate_confirm3_params,
+                    domain_migrate_start_post_copy});
+  add({saved_memory}, {domain_restore, domain_save, domain_managed_save, domain_save_flags,
+                       domain_restore_flags, domain_save_image_get_xml_desc,
+                       domain_save_image_define_xml, domain_save_params, domain_restore_params});
+  add({one_host}, {connect_domain_event_register,
+                   connect_domain_event_deregister,
+                   node_device_dettach,
+                   node_device_re_attach,
+                   node_device_reset,
+                   node_device_create_xml,
+                   node_device_destroy,
+                   interface_define_xml,
+                   interface_undefine,
+                   interface_create,
+                   interface_destroy,
+                   connect_domain_event_register_any,
+                   connect_domain_event_deregister_any,
+                   interface_change_begin,
+                   interface_change_commit,
+                   interface_change_rollback,
+                   node_suspend_for_duration,
+                   node_set_memory_parameters,
+                   node_device_detach_flags,
+                   domain_create_xml_with_files,
+                   domain_create_with_files,
+                   node_alloc_pages,
+                   nwfilter_binding_create_xml,
+                   nwfilter_binding_delete,
+                   network_port_create_xml,
+                   network_port_set_parameters,
+                   network_port_delete,
+                   connect_set_identity,
+                   node_device_define_xml,
+                   node_device_undefine,
+                   node_device_create,
+                   node_device_set_autostart,
+                   domain_fd_associate,
+                   node_device_update});
   return out;
 }
 
@@ -90,25 +285,34 @@ bool changes_something(Route route) {
   return std::ranges::count(kChanges, route) > 0;
 }
 
-// A console, an upload, a download, a screenshot, a channel.
 bool opens_stream(const Message& call) {
-  return std::ranges::count(std::array{201U, 208U, 209U, 211U, 296U}, call.procedure) > 0;
+  constexpr auto kStreams = std::to_array<std::uint32_t>(
+      {proc::domain_open_console, proc::storage_vol_upload, proc::storage_vol_download,
+       proc::domain_screenshot, proc::domain_open_channel});
+  return std::ranges::contains(kStreams, call.procedure);
 }
 
 std::optional<std::uint32_t> lookup_of(Object object) {
-  if (object == Object::pool) return proc::pool_lookup;
-  if (object == Object::network) return proc::network_lookup;
-  if (object == Object::filter) return proc::filter_lookup;
+  if (object == Object::pool) return proc::storage_pool_lookup_by_name;
+  if (object == Object::network) return proc::network_lookup_by_name;
+  if (object == Object::filter) return proc::nwfilter_lookup_by_name;
   return std::nullopt;
 }
 
 // Networks, storage pools, node devices and secrets have two kinds of events each.
 std::uint32_t subscription_of(const Message& event) {
-  static const std::map<std::uint32_t, std::uint32_t> kOthers{{315, 313}, {446, 313}, {370, 368},
-                                                              {373, 368}, {376, 374}, {377, 374},
-                                                              {382, 380}, {383, 380}};
-  return kOthers.contains(event.procedure) ? kOthers.at(event.procedure)
-                                           : proc::subscribe_to_domains;
+  using namespace proc;
+  switch (event.procedure) {
+    case network_event_lifecycle:
+    case network_event_callback_metadata_change: return connect_network_event_register_any;
+    case storage_pool_event_lifecycle:
+    case storage_pool_event_refresh: return connect_storage_pool_event_register_any;
+    case node_device_event_lifecycle:
+    case node_device_event_update: return connect_node_device_event_register_any;
+    case secret_event_lifecycle:
+    case secret_event_value_changed: return connect_secret_event_register_any;
+    default: return connect_domain_event_callback_register_any;
+  }
 }
 
 }  // namespace drivers::gateway

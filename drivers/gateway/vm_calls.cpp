@@ -33,7 +33,7 @@ VmId random_uuid() {
 bool shows_no_run(const Message& call, const Message& reply) {
   Decoder in{call.body};
   in.domain();
-  return call.procedure == proc::get_xml &&
+  return call.procedure == proc::domain_get_xml_desc &&
          (in.number() & (VIR_DOMAIN_XML_INACTIVE | VIR_DOMAIN_XML_MIGRATABLE)) == 0 &&
          xml::texts_at(Decoder{reply.body}.text(), "domain/@id").empty();
 }
@@ -82,7 +82,7 @@ Call::Reply Call::read_vm(Message call) {
     const bool good =
         reply.ok() && reply.value().ok() && !(vm->migrates && shows_no_run(call, reply.value()));
     if (after && (after->host != vm->host || after->migrates != vm->migrates)) continue;
-    if (good && call.procedure == proc::get_xml)
+    if (good && call.procedure == proc::domain_get_xml_desc)
       co_return Encoder{}
           .text(shared_.directory.translate(Decoder{reply.value().body}.text(), vm->id))
           .reply();
@@ -174,13 +174,13 @@ Call::Reply Call::change_vm() {
   for (const auto end = now() + kRefreshTimeout; !broker_.is_done(refresh) && now() < end;)
     co_await kNextPoll;
   if (reply.ok() &&
-      (procedure_.route == Route::define || request_.procedure == proc::start_with_flags))
+      (procedure_.route == Route::define || request_.procedure == proc::domain_create_with_flags))
     reply = Encoder{}.domain(shared_.directory.translate(Decoder{reply.body}.domain())).reply();
   co_return reply;
 }
 
 reactor::Result<actors::ports::Claim> Call::claim_for_vm() {
-  if (request_.procedure == proc::rename) {
+  if (request_.procedure == proc::domain_rename) {
     Decoder in{request_.body};
     in.domain();
     if (std::ranges::count(broker_.vms(), in.optional_text(), &PoolVm::name) > 0)
@@ -205,7 +205,7 @@ reactor::Result<actors::ports::Claim> Call::claim_for_definition() {
   if (const auto fault = label_fault(facts->requirements))
     return Error{Errc::refused, "the VM has " + *fault};
   request_.body = Encoder{}.text(definition).raw(in.rest()).take();
-  Claim out{request_.procedure == proc::create_xml ? Claim::Kind::start : Claim::Kind::vm,
+  Claim out{request_.procedure == proc::domain_create_xml ? Claim::Kind::start : Claim::Kind::vm,
             {},
             facts->requirements};
   for (const actors::ports::Resource& file : xml::read_resources(definition)) {
@@ -224,7 +224,7 @@ Call::Reply Call::open_graphics() {
   const auto grant = co_await acquire(claim);
   if (!grant.ok()) co_return failure(grant.error());
   const HostId host = grant.value().hosts.front();
-  const Message question = Encoder{}.domain(wanted).number(0).call(proc::get_xml);
+  const Message question = Encoder{}.domain(wanted).number(0).call(proc::domain_get_xml_desc);
   Message reply = co_await read_vm(question);
   if (!reply.ok()) co_return reply;
   Decoder in{request_.body};

@@ -226,7 +226,8 @@ void rpc(Text text) {
     gateway.poll();
   }
   Directory directory{broker};
-  const Message answer{proc::lifecycle_event, std::string{text}, Type::reply, Status::error};
+  const Message answer{proc::domain_event_callback_lifecycle, std::string{text}, Type::reply,
+                       Status::error};
   directory.join_stats(broker.all, {{{"h1"}, answer}}, true);
   directory.translate(answer.body, {});
   is_of_migration(answer, false);

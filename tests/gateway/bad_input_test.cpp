@@ -10,8 +10,6 @@ using namespace drivers::gateway;
 
 namespace {
 
-constexpr std::uint32_t kDestroy = 12, kAllStats = 344;
-
 /// The test's end of a connection.
 struct End {
   reactor::Fd fd;
@@ -65,7 +63,7 @@ struct Socket {
     host.write(Message{asked.procedure, body, Type::reply, Status::ok, asked.serial}.bytes());
     run();
   }
-  bool lists() { return Decoder{call({proc::count_active}).value().body}.number() == 1; }
+  bool lists() { return Decoder{call({proc::connect_num_of_domains}).value().body}.number() == 1; }
 
   TempFolder folder;
   reactor::Fd listener{drivers::os::bind_socket(folder.file("h1"), "").value().fd};
@@ -89,14 +87,14 @@ TEST_CASE_FIXTURE(Socket, "gateway: bytes that are no RPC end only their connect
 }
 
 TEST_CASE_FIXTURE(Socket, "gateway: deep XML does not overflow the stack") {
-  constexpr std::uint32_t kDefine = 11;
   broker.uri.clear();
   for (const auto& [depth, said] : {std::pair{37'000, "asleep"}, {500'000, "256 KiB"}}) {
     std::string xml = "<domain><name>deep</name><metadata>";
     for (const char* tag : {"<a>", "</a>"})
       for (int level = 0; level < depth; ++level)
         xml += tag;
-    const std::string bytes = Encoder{}.text(xml + "</metadata></domain>").call(kDefine).bytes();
+    const std::string bytes =
+        Encoder{}.text(xml + "</metadata></domain>").call(proc::domain_define_xml).bytes();
     for (std::size_t at = 0; at < bytes.size(); at += 16'384) {
       REQUIRE(client.write(bytes.substr(at, 16'384)));
       run();
@@ -108,7 +106,7 @@ TEST_CASE_FIXTURE(Socket, "gateway: deep XML does not overflow the stack") {
 TEST_CASE_FIXTURE(Socket, "gateway: a client that never reads cannot send for ever") {
   broker.all[0].name.assign(10'000, 'a');
   const End other = connect();
-  Message list = Encoder{}.number(1).number(0).call(proc::list_all);
+  Message list = Encoder{}.number(1).number(0).call(proc::connect_list_all_domains);
   for (; list.serial < 20'000 && other.write(list.bytes()); ++list.serial)
     run();
   CHECK(list.serial < 20'000);
@@ -116,7 +114,8 @@ TEST_CASE_FIXTURE(Socket, "gateway: a client that never reads cannot send for ev
 }
 
 TEST_CASE_FIXTURE(Socket, "gateway: unfinished messages share a limit, and each can be finished") {
-  const std::string large = Message{proc::count_active, std::string(8'000'000, 'a')}.bytes();
+  const std::string large =
+      Message{proc::connect_num_of_domains, std::string(8'000'000, 'a')}.bytes();
   struct Sender {
     End end;
     std::size_t sent = 0;
@@ -143,12 +142,12 @@ TEST_CASE_FIXTURE(Socket, "gateway: unfinished messages share a limit, and each 
 }
 
 TEST_CASE_FIXTURE(Socket, "gateway: a change whose host or client fails has an unknown outcome") {
-  reaches_host(about(0).call(kDestroy));
+  reaches_host(about(0).call(proc::domain_destroy));
   SUBCASE("garbage") {
     host.write(std::string(100, '\xff'));
   }
   SUBCASE("a file descriptor") {
-    host.write(Message{kDestroy, "", Type::reply_with_fds, Status::ok, 1}.bytes());
+    host.write(Message{proc::domain_destroy, "", Type::reply_with_fds, Status::ok, 1}.bytes());
   }
   SUBCASE("the host falls silent") {
     broker.uri.clear();
@@ -164,7 +163,8 @@ TEST_CASE_FIXTURE(Socket, "gateway: a change whose host or client fails has an u
 }
 
 TEST_CASE_FIXTURE(Socket, "gateway: a host cannot report figures of another host's VM") {
-  const Message asked = reaches_host(Encoder{}.number(0).number(0).number(0).call(kAllStats));
+  const Message asked = reaches_host(
+      Encoder{}.number(0).number(0).number(0).call(proc::connect_get_all_domain_stats));
   const auto record = [&](std::size_t vm, const char* key) {
     return about(vm).number(1).text(key).number(VIR_TYPED_PARAM_INT).number(7).take();
   };
@@ -181,7 +181,8 @@ TEST_CASE_FIXTURE(Socket, "gateway: a stuck VM does not cost the figures of its 
         Decoder{std::string_view{asked.body}.substr(asked.body.size() - 4)}.number();
     return (flags & VIR_CONNECT_GET_ALL_DOMAINS_STATS_NOWAIT) == 0;
   };
-  const Message all_stats = Encoder{}.number(0).number(0).number(0).call(kAllStats);
+  const Message all_stats =
+      Encoder{}.number(0).number(0).number(0).call(proc::connect_get_all_domain_stats);
   CHECK(waits_for_vms(reaches_host(all_stats)));
   std::optional<Message> again;
   for (const auto end = loop.now() + std::chrono::seconds{20}; !again && loop.now() < end;
@@ -217,21 +218,22 @@ TEST_CASE("gateway: statistics above libvirt's limit for a message give an error
 }
 
 TEST_CASE_FIXTURE(Socket, "gateway: a kept definition shows its password only on request") {
-  CHECK(!call(about(1).number(0).call(proc::get_xml)).value().body.contains("secret"));
-  CHECK(call(about(1).number(VIR_DOMAIN_XML_SECURE).call(proc::get_xml))
+  CHECK(!call(about(1).number(0).call(proc::domain_get_xml_desc)).value().body.contains("secret"));
+  CHECK(call(about(1).number(VIR_DOMAIN_XML_SECURE).call(proc::domain_get_xml_desc))
             .value()
             .body.contains("secret"));
   CHECK(broker.claims == 0);
   for (const unsigned flags : {unsigned{VIR_CONNECT_RO}, 0U}) {
-    call(Encoder{}.number(0).number(flags).call(proc::open));
-    CHECK_FALSE(call(about(1).number(VIR_DOMAIN_XML_SECURE).call(proc::get_xml)).value().ok());
+    call(Encoder{}.number(0).number(flags).call(proc::connect_open));
+    CHECK_FALSE(
+        call(about(1).number(VIR_DOMAIN_XML_SECURE).call(proc::domain_get_xml_desc)).value().ok());
   }
 }
 
 TEST_CASE_FIXTURE(Socket, "gateway: a definition is refused with its line, or its faulty label") {
   const auto refusal_of = [&](const std::string& inside) {
     const std::string xml = "<domain><name>mail</name>\n" + inside + "</domain>";
-    return call(Encoder{}.text(xml).number(0).call(proc::create_xml)).value().body;
+    return call(Encoder{}.text(xml).number(0).call(proc::domain_create_xml)).value().body;
   };
   CHECK(refusal_of("<vcpu>2</cpu>").contains("line 2"));
   CHECK(
@@ -240,9 +242,9 @@ TEST_CASE_FIXTURE(Socket, "gateway: a definition is refused with its line, or it
 }
 
 TEST_CASE_FIXTURE(Socket, "gateway: downloads that the client never finishes hold nothing") {
-  answer(reaches_host({proc::list_pools}), "");
+  answer(reaches_host({proc::connect_list_all_storage_pools}), "");
   client.read();
-  for (Message download{proc::download}; download.serial < 100; ++download.serial) {
+  for (Message download{proc::storage_vol_download}; download.serial < 100; ++download.serial) {
     REQUIRE_FALSE(call(download));
     if (download.serial == 0) answer(host.read().value(), "");  // the refresh finds no pools
     const Message asked = host.read().value();
@@ -259,17 +261,21 @@ TEST_CASE_FIXTURE(Socket, "gateway: the VM of a failed host is active, but not r
   using actors::ports::Reachability;
   broker.uri.clear();
   const auto listed_as = [&](std::uint32_t flags) {
-    return Decoder{call(Encoder{}.number(1).number(flags).call(proc::list_all)).value().body}
+    return Decoder{
+        call(Encoder{}.number(1).number(flags).call(proc::connect_list_all_domains)).value().body}
         .number();
   };
   for (const auto& [reachability, state] :
        {std::pair{Reachability::unreachable, VIR_DOMAIN_NOSTATE},
         {Reachability::stopped, VIR_DOMAIN_CRASHED}}) {
     broker.all[0].reachability = reachability;
-    CHECK(Decoder{call(about(0).number(0).call(proc::get_state)).value().body}.number() == state);
+    CHECK(Decoder{call(about(0).number(0).call(proc::domain_get_state)).value().body}.number() ==
+          state);
     CHECK(listed_as(VIR_CONNECT_LIST_DOMAINS_ACTIVE) == 1);
     CHECK(listed_as(VIR_CONNECT_LIST_DOMAINS_RUNNING) == 0);
-    CHECK(call(about(0).number(0).call(proc::get_messages)).value().body.contains("its host h1"));
+    CHECK(call(about(0).number(0).call(proc::domain_get_messages))
+              .value()
+              .body.contains("its host h1"));
   }
 }
 
