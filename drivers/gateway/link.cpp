@@ -115,8 +115,11 @@ void Link::deliver(Message message) {
   }
   if (message.type != Type::event && !inboxes_.contains(message.serial)) return;
   unread_bytes_ += memory_of(message);
-  auto& inbox = message.type == Type::event ? events_ : inboxes_.at(message.serial);
-  inbox.push_back(std::move(message));
+  if (message.type == Type::event) return events_.push_back(std::move(message));
+  Inbox& inbox = inboxes_.at(message.serial);
+  if (message.is_stream()) return inbox.messages.push_back(std::move(message));
+  inbox.messages.push_front(std::move(message));
+  inbox.has_reply = true;
 }
 
 void Link::send(const Message& message) {
@@ -138,7 +141,7 @@ Exchange::Exchange(Link& link, Message call) : link_(link), serial_(++link.seria
 }
 
 Exchange::~Exchange() {
-  while (link_.take(link_.inboxes_.at(serial_))) {
+  while (link_.take(link_.inboxes_.at(serial_).messages)) {
   }
   link_.inboxes_.erase(serial_);
 }
@@ -149,7 +152,8 @@ void Exchange::send(Message message) {
 }
 
 reactor::Result<Message> Exchange::take() {
-  if (auto message = link_.take(link_.inboxes_.at(serial_))) return *std::move(message);
+  Link::Inbox& inbox = link_.inboxes_.at(serial_);
+  if (inbox.is_ready()) return *link_.take(inbox.messages);
   return link_.error_.value_or(reactor::Error{
       reactor::Errc::outcome_unknown, "libvirt on " + link_.host_.text + " does not answer"});
 }

@@ -33,6 +33,15 @@ class Link {
 
  private:
   friend class Exchange;
+  /// What has come for one call. libvirtd may send the first data of a stream before its reply. So
+  /// the reply goes to the front, and nothing is taken before it.
+  struct Inbox {
+    std::deque<Message> messages;
+    bool has_reply = false;
+
+    bool is_ready() const { return has_reply && !messages.empty(); }
+  };
+
   void connect(const std::string& uri, const std::string& pki_path);
   void connect(const net::Destination& server);
   void received(std::string_view bytes);
@@ -51,7 +60,7 @@ class Link {
   std::optional<std::string> held_{""};  ///< calls that wait for the open call; none: it is open
   bool expects_greeting_ = false, reading_ = true;
   std::uint32_t serials_ = 0;
-  std::map<std::uint32_t, std::deque<Message>> inboxes_;
+  std::map<std::uint32_t, Inbox> inboxes_;
   std::deque<Message> events_;
   std::size_t unread_bytes_ = 0;
   std::optional<reactor::Error> error_;
@@ -67,8 +76,9 @@ class Exchange {
   Link& link() const { return link_; }
   void send(Message message);
   /// True if take() has a message or an error.
-  bool is_ready() const { return link_.error_ || !link_.inboxes_.at(serial_).empty(); }
-  /// Errors: that of the link, or outcome_unknown if nothing has come.
+  bool is_ready() const { return link_.error_ || link_.inboxes_.at(serial_).is_ready(); }
+  /// Returns the reply first, and then the messages of the stream. Errors: that of the link, or
+  /// outcome_unknown if nothing has come.
   reactor::Result<Message> take();
 
  private:
