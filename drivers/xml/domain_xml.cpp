@@ -274,8 +274,22 @@ std::vector<std::string> state_files_of(std::string_view xml, const xml_node& do
   return out;
 }
 
+/// The element that gives the domain its UUID. Null: libvirt would choose one. An empty <uuid>, as
+/// Vagrant sends it, counts as none. libvirt then takes the UUID that the guest's SMBIOS shows.
+xml_node uuid_element_of(const xml_node& domain) {
+  if (*domain.child_value("uuid") != '\0') return domain.child("uuid");
+  return domain.select_node("sysinfo[@type='smbios']/system/entry[@name='uuid'][text()]").node();
+}
+
+// libvirt allows capitals, and any number of hyphens and spaces between the digits.
 std::optional<actors::VmId> uuid_of(const xml_node& domain) {
-  return actors::VmId::parse(lower_case(domain.child_value("uuid")));
+  constexpr std::size_t kDigits = 32;
+  std::string text = lower_case(uuid_element_of(domain).child_value());
+  std::erase_if(text, [](unsigned char c) { return c == '-' || std::isspace(c) != 0; });
+  if (text.size() != kDigits) return std::nullopt;
+  for (const std::size_t hyphen : {8U, 13U, 18U, 23U})
+    text.insert(hyphen, 1, '-');
+  return actors::VmId::parse(text);
 }
 
 /// Parses the XML into `document`. Returns why it is no domain; none: it is one.
@@ -290,7 +304,7 @@ std::optional<std::string> load_domain(pugi::xml_document& document, std::string
   const xml_node domain = document.child("domain");
   if (!domain) return "its outermost element is not <domain>";
   if (*domain.child_value("name") == '\0') return "its <domain> has no <name>";
-  if (const xml_node uuid = domain.child("uuid"); uuid && !uuid_of(domain))
+  if (const xml_node uuid = uuid_element_of(domain); uuid && !uuid_of(domain))
     return fmt::format("line {}: this is no UUID", line_at(uuid.offset_debug()));
   return std::nullopt;
 }
@@ -338,7 +352,8 @@ std::string with_uuid(const std::string& xml, const std::string& uuid) {
   pugi::xml_document document;
   document.load_buffer(xml.data(), xml.size());
   xml_node domain = document.child("domain");
-  if (domain.child("uuid")) return xml;
+  if (uuid_element_of(domain)) return xml;
+  domain.remove_child("uuid");
   domain.prepend_child("uuid").text() = uuid.c_str();
   return text_of(domain);
 }

@@ -45,6 +45,22 @@ TEST_CASE("domain XML: a UUID in capitals, as people write it") {
   CHECK(read->requirements.vm == requirements_of("").vm);
 }
 
+TEST_CASE("domain XML: each UUID that libvirt accepts is kept, and an empty one is replaced") {
+  const std::string own = "6695eb01-f6a4-8304-79aa-97f2502e193f";
+  const std::string chosen = "00000000-0000-4000-8000-000000000001";
+  const auto uuid_with = [&](const std::string& inside) {
+    const std::string xml = "<domain><name>a</name>" + inside + "</domain>";
+    REQUIRE_FALSE(why_no_domain(xml));
+    return read_domain(with_uuid(xml, chosen)).value().requirements.vm.text();
+  };
+  CHECK(uuid_with("<uuid>6695eb01f6a4830479aa97f2502e193f</uuid>") == own);
+  CHECK(uuid_with("<uuid>\n 66 95 eb 01 f6 a4 83 04-79 aa 97 f2 50 2e 19 3f\n</uuid>") == own);
+  CHECK(uuid_with("<uuid/><sysinfo type='smbios'><system><entry name='uuid'>" + own +
+                  "</entry></system></sysinfo>") == own);
+  CHECK(uuid_with("<uuid></uuid>") == chosen);
+  CHECK(uuid_with("") == chosen);
+}
+
 TEST_CASE("domain XML: labels that a tool gave it") {
   const VmRequirements requirements = requirements_of(
       "<metadata><nemuri:labels xmlns:nemuri='urn:nemuri'>db\n rack1 </nemuri:labels></metadata>");
