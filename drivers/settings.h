@@ -48,6 +48,8 @@ struct LibvirtSettings {
 inline constexpr const char* kCommandSocketEnd = ".commands";
 /// The same for the pool's libvirt socket.
 inline constexpr const char* kLibvirtSocketEnd = ".libvirt";
+/// The same for its read-only twin.
+inline constexpr const char* kMonitorSocketEnd = ".monitor";
 
 struct SocketSettings {
   std::string socket;     ///< empty: `state_dir`/nemuri.sock

@@ -28,14 +28,16 @@ Message about_connection(const Message& call, Peer& peer) {
   if (const std::string name = in.optional_text();
       !name.empty() && !name.starts_with("qemu:///system"))
     return failure(VIR_ERR_NO_CONNECT, "this socket serves only qemu:///system; see nemuri uri");
-  peer.open_flags |= in.number() & VIR_CONNECT_RO;
+  if ((in.number() & VIR_CONNECT_RO) != 0) peer.make_read_only();
   return out.reply();
 }
 
+// The socket can answer this call without a host, so it must refuse it as a host would.
 bool asks_for_secrets(const Message& call) {
+  constexpr std::uint32_t kWithSecrets = VIR_DOMAIN_XML_SECURE | VIR_DOMAIN_XML_MIGRATABLE;
   Decoder in{call.body};
   in.domain();
-  return call.procedure == proc::domain_get_xml_desc && (in.number() & VIR_DOMAIN_XML_SECURE) != 0;
+  return call.procedure == proc::domain_get_xml_desc && (in.number() & kWithSecrets) != 0;
 }
 
 const char* advice_for(Route route) {
@@ -65,7 +67,7 @@ Call::Step Call::run() {
   if (is_early())
     reply = failure(VIR_ERR_OPERATION_FAILED,
                     "the controller does not know its VMs yet; see nemuri status");
-  else if (peer_.open_flags != 0 &&
+  else if (peer_.is_read_only() &&
            (changes_something(procedure_.route) || asks_for_secrets(request_)))
     reply = failure(VIR_ERR_OPERATION_DENIED, "this connection is read-only");
   else
@@ -161,6 +163,9 @@ Call::Step Call::relay_stream() {
 }
 
 reactor::Task<reactor::Result<actors::ports::Grant>> Call::acquire(Claim claim) {
+  if (peer_.role() == ClientRole::monitor)
+    co_return Error{Errc::refused,
+                    "only a host that sleeps knows this, and the read-only socket wakes no host"};
   claim.who = peer_.who();
   ticket_ = broker_.claim(std::move(claim));
   for (;;) {

@@ -48,6 +48,7 @@ class Call {
   // These are in vm_calls.cpp.
   Domain domain() const;
   Reply read_vm(Message call);
+  std::optional<Message> read_without_host(const Message& call, const PoolVm& vm);
   Reply read_stats();
   Message stats_call(const std::vector<const PoolVm*>& vms, std::uint32_t groups,
                      std::uint32_t flags);

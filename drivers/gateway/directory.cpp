@@ -143,6 +143,27 @@ Message no_such_vm(const std::string& name) {
                  "Domain not found: the pool has no VM " + actors::in_quotes(name));
 }
 
+std::optional<Message> without_counters(const Message& call) {
+  const auto unsupported = [](std::size_t counters) {  // each is -1, in 64 bits
+    return Encoder{}.raw(std::string(8 * counters, '\xff')).reply();
+  };
+  switch (call.procedure) {
+    case proc::domain_block_stats: return unsupported(5);
+    case proc::domain_interface_stats: return unsupported(8);
+    case proc::domain_memory_stats: return zeros(1);
+    case proc::domain_block_stats_flags:
+    case proc::domain_get_block_io_tune:
+    case proc::domain_get_vcpus: return zeros(2);
+    case proc::domain_get_cpu_stats: {
+      // libvirt's library divides by the number of counters, unless it has asked for none.
+      Decoder in{call.body};
+      in.domain();
+      return Encoder{}.number(0).number(in.number()).reply();
+    }
+    default: return std::nullopt;
+  }
+}
+
 // A VM that no longer exists gives up its id.
 std::uint32_t Directory::id_of(const VmId& vm) {
   constexpr std::uint32_t kIds = 99'991;  // a prime
@@ -150,7 +171,9 @@ std::uint32_t Directory::id_of(const VmId& vm) {
   auto id = static_cast<std::uint32_t>((vm.high() ^ vm.low()) % kIds + 1);
   while (owners_.contains(id) && broker_.find(owners_.at(id)))
     id += kIds;
-  ids_.erase(std::exchange(owners_[id], vm));
+  const VmId former = std::exchange(owners_[id], vm);
+  ids_.erase(former);
+  cpu_times_.erase(former);
   return ids_[vm] = id;
 }
 
@@ -165,6 +188,13 @@ std::string Directory::translate(std::string xml, const VmId& vm) {
   if (at != std::string::npos)
     xml.replace(first, xml.find('\'', first) - first, std::to_string(id_of(vm)));
   return xml;
+}
+
+void Directory::note_info(const VmId& vm, const Message& reply) {
+  constexpr std::size_t kBytesBeforeCpuTime = 24;
+  Decoder in{reply.body};
+  in.raw(kBytesBeforeCpuTime);
+  cpu_times_[vm] = in.hyper();
 }
 
 std::vector<PoolVm> Directory::select(std::uint32_t flags) const {
@@ -254,7 +284,7 @@ std::optional<Message> Directory::read(const Message& call, const PoolVm& vm) {
           .hyper(memory)
           .hyper(memory)
           .number(static_cast<std::uint16_t>(kept->summary.vcpus))
-          .hyper(0)
+          .hyper(cpu_times_.contains(vm.id) && vm.active ? cpu_times_.at(vm.id) : 0)
           .reply();
     case proc::domain_snapshot_num:
     case proc::domain_has_current_snapshot: return none_unless(kept->has_snapshots, 1);

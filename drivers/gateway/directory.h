@@ -24,6 +24,10 @@ class Directory {
   Domain translate(Domain domain);
   std::string translate(std::string xml, const VmId& vm);
 
+  /// Keeps the CPU time from a host's reply to virDomainGetInfo(). read() repeats it, because
+  /// Prometheus would take a 0 for a restart, and count all CPU time again afterwards.
+  void note_info(const VmId& vm, const Message& reply);
+
   /// `flags` are those of virConnectListAllDomains().
   std::vector<PoolVm> select(std::uint32_t flags) const;
   /// For Route::list.
@@ -40,8 +44,12 @@ class Directory {
   const actors::ports::Broker& broker_;
   std::map<std::uint32_t, VmId> owners_;
   std::map<VmId, std::uint32_t> ids_;
+  std::map<VmId, std::uint64_t> cpu_times_;
 };
 
 Message no_such_vm(const std::string& name);
+/// Answers a call for a VM's counters as libvirt does for counters that it lacks. None: this call
+/// has no such answer.
+std::optional<Message> without_counters(const Message& call);
 
 }  // namespace drivers::gateway

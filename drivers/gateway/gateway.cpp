@@ -1,9 +1,7 @@
 #include "drivers/gateway/gateway.h"
 
-#include <sys/socket.h>
-
+#include <algorithm>
 #include <csignal>
-#include <cstring>
 
 #include "drivers/os/log.h"
 
@@ -11,42 +9,37 @@ namespace drivers::gateway {
 
 namespace {
 
-constexpr std::size_t kMaxSessions = 256, kMaxOpenCalls = 64;
+constexpr std::ptrdiff_t kMaxSessions = 256;
+constexpr std::size_t kMaxOpenCalls = 64;
 constexpr std::size_t kMaxArgumentBytes = 256 << 10;  // deeper XML would overflow the stack
 constexpr int kMessagesInTurn = 16;  // so that a flood leaves time for the controller
 
 }  // namespace
 
 Gateway::~Gateway() {
-  if (arrivals_) os::remove_socket(socket_, path_);
+  for (const auto& [path, listener] : listeners_)
+    os::remove_socket(listener.socket(), path);
 }
 
-reactor::Result<reactor::Unit> Gateway::open(const std::string& path, const std::string& group) {
-  const auto bound = os::bind_socket(path_ = path, group);
+reactor::Result<reactor::Unit> Gateway::open(ClientRole role, const std::string& path,
+                                             const std::string& group) {
+  const auto bound = os::bind_socket(path, group);
   if (!bound.ok()) return bound.error();
-  listener_ = reactor::Fd{(socket_ = bound.value()).fd};
-  if (listen(listener_.get(), SOMAXCONN) != 0)
-    return reactor::Error{reactor::Errc::refused,
-                          "socket " + path + ": listen: " + std::strerror(errno)};
   std::signal(SIGPIPE, SIG_IGN);
-  arrivals_.reset(new uv_poll_t{});
-  uv_poll_init(shared_.loop.uv(), arrivals_.get(), listener_.get());
-  arrivals_->data = this;
-  uv_poll_start(arrivals_.get(), UV_READABLE, [](uv_poll_t* handle, int, int) {
-    auto& self = *static_cast<Gateway*>(handle->data);
-    if (const int fd =
-            accept4(self.listener_.get(), nullptr, nullptr, SOCK_CLOEXEC | SOCK_NONBLOCK);
-        fd >= 0)
-      self.add_client(fd);
-  });
+  listeners_.try_emplace(path, shared_.loop, bound.value(),
+                         [this, role](int fd) { add_client(role, fd); });
   return reactor::Unit{};
 }
 
-void Gateway::add_client(int fd) {
-  if (sessions_.size() == kMaxSessions) return void(close(fd));
-  sessions_.emplace_back(shared_, fd);
-  if (sessions_.size() == kMaxSessions)
-    log::warn("{} has {} clients, and takes no more", path_, kMaxSessions);
+// Each role has its own limit, so that monitors cannot lock the admins out.
+void Gateway::add_client(ClientRole role, int fd) {
+  const auto others = std::ranges::count_if(
+      sessions_, [role](const Session& session) { return session.peer.role() == role; });
+  if (others == kMaxSessions) return void(close(fd));
+  sessions_.emplace_back(shared_, role, fd);
+  if (others + 1 == kMaxSessions)
+    log::warn("the pool's {} socket has {} clients, and takes no more",
+              role == ClientRole::admin ? "libvirt" : "read-only libvirt", kMaxSessions);
 }
 
 void Gateway::poll() {

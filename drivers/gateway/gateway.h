@@ -4,7 +4,7 @@
 #pragma once
 
 #include "drivers/gateway/call.h"
-#include "drivers/os/listening_socket.h"
+#include "drivers/gateway/listener.h"
 
 namespace drivers::gateway {
 
@@ -16,16 +16,17 @@ class Gateway {
   ~Gateway();
   Gateway(Gateway&&) = delete;
 
-  /// Errors: refused (see os::bind_socket()).
-  reactor::Result<reactor::Unit> open(const std::string& path, const std::string& group);
+  /// Opens the socket for one role. Errors: refused (see os::bind_socket()).
+  reactor::Result<reactor::Unit> open(ClientRole role, const std::string& path,
+                                      const std::string& group);
   /// Takes a connection over.
-  void add_client(int fd);
+  void add_client(ClientRole role, int fd);
   /// Does all the work. Call it at the end of each turn of the loop.
   void poll();
 
  private:
   struct Session {
-    Session(Shared& shared, int fd) : peer(shared, fd) {}
+    Session(Shared& shared, ClientRole role, int fd) : peer(shared, role, fd) {}
     void poll();
     void take(Message message);
     /// False: the client has too many open calls.
@@ -37,10 +38,7 @@ class Gateway {
   };
 
   Shared shared_;
-  std::string path_;
-  os::BoundSocket socket_;
-  reactor::Fd listener_;
-  reactor::Owned<uv_poll_t> arrivals_;
+  std::map<std::string, Listener> listeners_;  ///< by path
   std::list<Session> sessions_;
 };
 

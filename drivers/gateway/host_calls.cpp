@@ -17,8 +17,9 @@ namespace {
 constexpr reactor::Duration kStorageTimeout{30'000}, kHostAnswers{120'000};
 constexpr std::size_t kMaxRemembered = 1'024, kMaxVolumes = 16'384;
 
-std::string key_of(const Message& call) {
-  return Encoder{}.number(call.procedure).raw(call.body).take();
+// A client that only reads must not get an answer that a host would have refused to give it.
+std::string key_of(const Message& call, const Peer& peer) {
+  return Encoder{}.number(peer.is_read_only() ? 1 : 0).number(call.procedure).raw(call.body).take();
 }
 
 /// "POOL/NAME", and the volume's key. That is its path, unless it is a network disk.
@@ -82,8 +83,8 @@ std::optional<HostId> Call::host_for_call() {
 Call::Reply Call::read_host(Message call) {
   for (const auto end = now() + kRetryFor;;) {
     auto host = host_for_call();
-    if (!host && shared_.last_answers.contains(key_of(call)))
-      co_return shared_.last_answers.at(key_of(call));
+    if (!host && shared_.last_answers.contains(key_of(call, peer_)))
+      co_return shared_.last_answers.at(key_of(call, peer_));
     if (!host) {
       release();
       const Claim any{Claim::Kind::host};
@@ -107,13 +108,14 @@ Call::Reply Call::read_host(Message call) {
 // After its refresh, a client expects all hosts to know the new files.
 void Call::remember(const Message& call, const Message& reply) {
   constexpr std::size_t kMaxBytes = 64 << 10;
-  if (call.procedure == proc::storage_pool_refresh) ++shared_.volume_changes;
+  if (call.procedure == proc::storage_pool_refresh && !peer_.is_read_only())
+    ++shared_.volume_changes;
   if (!reply.ok() || call.procedure == proc::secret_get_value ||
       call.body.size() + reply.body.size() > kMaxBytes)
     return;
   if (shared_.last_answers.size() >= kMaxRemembered)
     shared_.last_answers.erase(std::prev(shared_.last_answers.end()));
-  shared_.last_answers[key_of(call)] = reply;
+  shared_.last_answers[key_of(call, peer_)] = reply;
 }
 
 // Terraform's state has the UUIDs of the host that it once used.
@@ -165,7 +167,9 @@ Call::Attempt Call::find_volume_on(HostId host) {
   co_return reply;
 }
 
+// This decides which host gets a later change of the volume. So a monitor's lookup does not count.
 void Call::note_volume(const HostId& host, const Message& reply) {
+  if (peer_.role() == ClientRole::monitor) return;
   const auto [name, path] = volume_in(reply);
   if (!reply.ok() || !path.starts_with('/') || reply.body.size() > PATH_MAX) return;
   if (shared_.volumes.size() >= kMaxVolumes) shared_.volumes.clear();
@@ -255,7 +259,7 @@ Call::Attempt Call::ask_by_name(HostId host, Message call, std::optional<reactor
 // libvirt refuses a refresh while it builds a volume. The next call then tries again.
 Call::Step Call::refresh_volumes(HostId host) {
   const std::int64_t changes = shared_.volume_changes;
-  if (shared_.refreshed_at[host] == changes || peer_.open_flags != 0) co_return Unit{};
+  if (shared_.refreshed_at[host] == changes || peer_.is_read_only()) co_return Unit{};
   const Message list = Encoder{}
                            .number(1)
                            .number(VIR_CONNECT_LIST_STORAGE_POOLS_ACTIVE)

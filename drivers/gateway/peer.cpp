@@ -1,5 +1,6 @@
 #include "drivers/gateway/peer.h"
 
+#include <libvirt/libvirt.h>
 #include <sys/socket.h>
 
 #include <algorithm>
@@ -12,6 +13,7 @@ namespace {
 constexpr std::size_t kMaxCallBytes = 8 << 20;  // Go's client uploads 4 MiB at a time
 // libvirt's own client sends streams in messages of 256 KiB, and no call may be much longer.
 constexpr std::size_t kSmallMessageBytes = 257 << 10;
+constexpr std::size_t kMaxMonitorBytes = 256 << 10;
 constexpr reactor::Duration kReadsWithin{120'000};
 
 std::string client_of(int fd) {
@@ -36,11 +38,13 @@ bool pass_fd(int socket, int fd) {
 
 }  // namespace
 
-Peer::Peer(Shared& shared, int fd)
+// A monitor uploads nothing. So it sends no large messages, and takes no room from the admins.
+Peer::Peer(Shared& shared, ClientRole role, int fd)
     : shared_(shared),
+      role_(role),
       fd_(fd),
       who_(client_of(fd)),
-      framer_(kMaxCallBytes),
+      framer_(role == ClientRole::admin ? kMaxCallBytes : kMaxMonitorBytes),
       flowed_at_(shared.loop.now()),
       heard_at_(flowed_at_) {
   channel_.emplace(net::ChannelEvents{[this](auto bytes) { received(bytes); },
@@ -112,7 +116,7 @@ Link& Peer::link_to(const HostId& host) {
   for (Link& link : links_)
     if (link.host() == host && !link.error()) return link;
   return links_.emplace_back(shared_.loop, host, shared_.broker.uri_of(host), shared_.pki_path,
-                             open_flags);
+                             is_read_only_ ? std::uint32_t{VIR_CONNECT_RO} : 0);
 }
 
 std::optional<HostId> Peer::any_host() {

@@ -13,6 +13,12 @@ namespace drivers::gateway {
 /// room is not read until another message is complete. Ordinary calls are small, and never wait.
 inline constexpr std::size_t kLargeMessagesBytes = 32 << 20;
 
+/// The socket by which a client has come says what it may do.
+enum class ClientRole {
+  admin,
+  monitor  ///< only reads, and wakes no host
+};
+
 /// What all clients share.
 struct Shared {
   reactor::Loop& loop;
@@ -38,13 +44,17 @@ struct Shared {
 class Peer {
  public:
   /// Takes the connection over.
-  Peer(Shared& shared, int fd);
+  Peer(Shared& shared, ClientRole role, int fd);
   ~Peer() { release(); }
   Peer(Peer&&) = delete;
 
   Shared& shared() const { return shared_; }
   const std::string& who() const { return who_; }
-  std::uint32_t open_flags = 0;
+  ClientRole role() const { return role_; }
+  /// True for a monitor, and for an admin who has asked for that. The links are then read-only,
+  /// too, so the hosts refuse all that libvirt's own read-only socket refuses.
+  bool is_read_only() const { return is_read_only_; }
+  void make_read_only() { is_read_only_ = true; }
 
   /// True if the client has left, breaks the protocol, or has read nothing for two minutes. Also if
   /// it has sent no more of a large message for that long.
@@ -72,6 +82,8 @@ class Peer {
   void set_reading(bool on);
 
   Shared& shared_;
+  ClientRole role_;
+  bool is_read_only_ = role_ == ClientRole::monitor;
   int fd_;
   std::string who_;
   std::optional<net::Channel> channel_;

@@ -69,7 +69,7 @@ Call::Reply Call::read_vm(Message call) {
     if (!vm) co_return no_such_vm(wanted.name);
     const auto uri = broker_.uri_of(vm->host);
     if (vm->migrates || !uri.ok())
-      if (auto known = shared_.directory.read(call, *vm)) co_return *std::move(known);
+      if (auto known = read_without_host(call, *vm)) co_return *std::move(known);
     if (vm->migrates && (waits || !uri.ok())) {
       co_await kNextPoll;
       continue;
@@ -82,6 +82,8 @@ Call::Reply Call::read_vm(Message call) {
     const bool good =
         reply.ok() && reply.value().ok() && !(vm->migrates && shows_no_run(call, reply.value()));
     if (after && (after->host != vm->host || after->migrates != vm->migrates)) continue;
+    if (good && call.procedure == proc::domain_get_info)
+      shared_.directory.note_info(vm->id, reply.value());
     if (good && call.procedure == proc::domain_get_xml_desc)
       co_return Encoder{}
           .text(shared_.directory.translate(Decoder{reply.value().body}.text(), vm->id))
@@ -89,12 +91,22 @@ Call::Reply Call::read_vm(Message call) {
     if (good || (reply.ok() &&
                  (!vm->migrates || fault_in(reply.value()).code == VIR_ERR_NO_DOMAIN_METADATA)))
       co_return std::move(reply).value();
+    if (!reply.ok() && peer_.is_read_only())  // a scrape has no time for further attempts
+      if (auto known = read_without_host(call, *vm)) co_return *std::move(known);
     if (!vm->migrates && now() > began + kRetryFor) co_return failure(reply.error());
     waits = true;
     co_await wait(kRetryPause);
   }
   co_return failure(VIR_ERR_OPERATION_TIMEOUT,
                     "the VM's migration does not end; see nemuri status");
+}
+
+// An exporter ends its whole scrape at the first error. So a client that only reads hears that a VM
+// has no counters while its host is away. Other clients get the error, which names the cause.
+std::optional<Message> Call::read_without_host(const Message& call, const PoolVm& vm) {
+  if (auto known = shared_.directory.read(call, vm)) return known;
+  const bool host_answers = vm.migrates && broker_.uri_of(vm.host).ok();
+  return peer_.is_read_only() && !host_answers ? without_counters(call) : std::nullopt;
 }
 
 // Builds the call for the statistics of some VMs, which have one host. libvirt waits for each VM

@@ -219,7 +219,7 @@ void rpc(Text text) {
   std::array<int, 2> ends{};
   socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, ends.data());
   const reactor::Fd client{ends[1]};
-  gateway.add_client(ends[0]);
+  gateway.add_client(ClientRole::admin, ends[0]);
   send(client.get(), text.data(), text.size(), 0);
   for (int turn = 0; turn < 3; ++turn) {
     uv_run(loop.uv(), UV_RUN_NOWAIT);

@@ -18,7 +18,7 @@ struct FakeBroker final : actors::ports::Broker {
     return found == all.end() ? std::nullopt : std::optional{*found};
   }
   const actors::ports::Definitions& definitions() const override { return kept; }
-  std::vector<actors::HostId> hosts() const override { return {all[0].host}; }
+  std::vector<actors::HostId> hosts() const override { return awake; }
   reactor::Result<std::string> uri_of(const actors::HostId& host) const override {
     if (host.text == "h1" && !uri.empty()) return uri;
     return reactor::Error{reactor::Errc::unreachable, host.text + " is asleep"};
@@ -36,6 +36,7 @@ struct FakeBroker final : actors::ports::Broker {
   bool is_done(Ticket) const override { return true; }
 
   std::vector<PoolVm> all{{{0, 1}, "a", {"h1"}, true}, {{0, 2}, "off", {"h2"}}};
+  std::vector<actors::HostId> awake{{"h1"}};
   actors::ports::Definitions kept;
   std::string uri;  ///< of h1
   Ticket claims = 0;

@@ -33,10 +33,10 @@ struct Socket {
     broker.uri = "qemu+unix:///system?socket=" + folder.file("h1");
   }
 
-  End connect() {
+  End connect(ClientRole role = ClientRole::admin) {
     std::array<int, 2> ends{};
     socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, ends.data());
-    gateway.add_client(ends[0]);
+    gateway.add_client(role, ends[0]);
     return {reactor::Fd{ends[1]}};
   }
   void run() {
@@ -55,7 +55,8 @@ struct Socket {
   Message reaches_host(const Message& message) {
     REQUIRE_FALSE(call(message));
     host = {reactor::Fd{accept4(listener.get(), nullptr, nullptr, SOCK_NONBLOCK)}};
-    answer(host.read().value(), "");
+    host_opened_by = host.read().value();
+    answer(host_opened_by, "");
     return host.read().value();
   }
   void answer(const Message& asked, const std::string& body) {
@@ -70,6 +71,7 @@ struct Socket {
   FakeBroker broker;
   Gateway gateway{loop, broker, ""};
   End client = connect(), host;
+  Message host_opened_by;
 };
 
 }  // namespace drivers::gateway::test

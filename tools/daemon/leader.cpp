@@ -135,9 +135,18 @@ reactor::Result<reactor::Unit> Leader::open() {
   page_.open();
   auto opened = daemon_.admit_hosts(drivers::redis::Missing::create);
   if (opened.ok() && options_.simulate.empty())  // simulated hosts have no libvirt
-    opened = gateway_.open(config_.drivers.tail_socket() + drivers::kLibvirtSocketEnd,
-                           config_.drivers.tail.operators);
+    opened = open_gateway();
   return opened.ok() ? daemon_.open() : opened;
+}
+
+reactor::Result<reactor::Unit> Leader::open_gateway() {
+  using drivers::gateway::ClientRole;
+  const std::string base = config_.drivers.tail_socket();
+  const drivers::SocketSettings& sockets = config_.drivers.tail;
+  auto opened =
+      gateway_.open(ClientRole::admin, base + drivers::kLibvirtSocketEnd, sockets.operators);
+  if (!opened.ok()) return opened;
+  return gateway_.open(ClientRole::monitor, base + drivers::kMonitorSocketEnd, sockets.group);
 }
 
 std::string Leader::answer(const std::string& request, bool may_act) {

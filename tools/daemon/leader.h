@@ -41,6 +41,7 @@ class Leader final : public DaemonRole {
   void wind_down() override;
 
  private:
+  reactor::Result<reactor::Unit> open_gateway();
   actors::ControllerSetup setup();
   void publish(const api::TailLine& change);
   Peers::Hosts hosts_to_keep_off() const;

@@ -1,9 +1,9 @@
 // The options and help texts of the commands that act on VMs, hosts and the pool.
-#include <filesystem>
 #include <memory>
 
 #include "tools/cli/command_line/pool_options.h"
 #include "tools/cli/commands.h"
+#include "tools/cli/uri.h"
 
 namespace tools::cli {
 
@@ -22,20 +22,18 @@ void add_definition(CLI::App& command, DefinitionOptions& options) {
 }
 
 void add_uri(CLI::App& app, int& exit_code) {
+  auto options = std::make_shared<UriOptions>();
   CLI::App& command = add_command(
       app, kVms, "uri", "Prints the libvirt address of the whole pool, for virsh and other tools",
-      "Example: nemuri uri\n"
+      "Examples: nemuri uri\n"
+      "          nemuri uri --ssh root@srv1\n"
       "Give it to `virsh -c`, or put it into LIBVIRT_DEFAULT_URI. It is for root and "
-      "socket.admin_group. From another machine, write qemu+ssh://USER@MACHINE/ instead of "
-      "qemu+unix:///, and add &proxy=netcat.");
-  on_pool(command, exit_code, Needs::controller, [](const PoolAddress& pool) {
-    const auto socket = std::filesystem::absolute(pool.socket + drivers::kLibvirtSocketEnd);
-    if (simulated_pool(socket.parent_path()))
-      return fail("uri",
-                  "this pool is a simulation, and its hosts have no libvirt; `nemuri vm list` "
-                  "shows its VMs");
-    return std::printf("qemu+unix:///system?socket=%s\n", socket.c_str()) < 0 ? kFailed : 0;
-  });
+      "socket.admin_group.");
+  command.add_option("--ssh", options->ssh,
+                     "Print the address for another machine, which logs in here as USER@MACHINE");
+  command.add_flag("--read-only", options->read_only,
+                   "Print the address for monitoring, which socket.group may use");
+  on_pool(command, exit_code, Needs::controller, options, print_uri);
 }
 
 void add_create(CLI::App& app, int& exit_code) {

@@ -34,7 +34,7 @@ def main(lab):
         hosts[n % 2].defineXML(tiny_vm(f"vm{n}"))
     with Controller(lab, {"power": {"never_sleep": lab.names}, "snapshot_every": "5m"}) as controller:
         controller.follow()
-        pool = libvirt.open(f"qemu+unix:///system?socket={controller.socket}.libvirt")
+        pool = libvirt.open(f"qemu:///system?socket={controller.socket}.libvirt")
         until(lambda: len(pool.listAllDomains()) == VMS, 120, "the controller knows all VMs")
         vm = pool.lookupByName("vm7")
         vm.create()
