@@ -50,6 +50,8 @@ inline constexpr const char* kCommandSocketEnd = ".commands";
 inline constexpr const char* kLibvirtSocketEnd = ".libvirt";
 /// The same for its read-only twin.
 inline constexpr const char* kMonitorSocketEnd = ".monitor";
+/// The same for the folder that has a socket for each screen of a VM.
+inline constexpr const char* kScreenFolderEnd = ".screens";
 
 struct SocketSettings {
   std::string socket;     ///< empty: `state_dir`/nemuri.sock

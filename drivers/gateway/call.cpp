@@ -20,8 +20,10 @@ Message about_connection(const Message& call, Peer& peer) {
   Decoder in{call.body};
   Encoder out;
   if (call.procedure == proc::auth_list) out.number(1).number(0);  // one method: none
-  if (call.procedure == proc::connect_supports_feature)
+  if (call.procedure == proc::connect_supports_feature) {
+    peer.uses_libvirt_library = true;  // that library asks this whenever it opens a connection
     out.number(in.number() <= kLastKnownFeature ? 1 : 0);
+  }
   if (call.procedure == proc::connect_get_uri) out.text("qemu:///system");
   if (call.procedure == proc::connect_is_secure) out.number(1);
   if (call.procedure != proc::connect_open) return out.reply();
@@ -88,6 +90,7 @@ Call::Reply Call::answer() {
   using enum Route;
   switch (procedure_.route) {
     case stats: return read_stats();
+    case definition_read: return read_definition();
     case vm_read:
     case snapshot_read: return read_vm(request_);
     case vm_change:

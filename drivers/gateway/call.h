@@ -55,7 +55,11 @@ class Call {
   Reply change_vm();
   reactor::Result<Claim> claim_for_vm();
   reactor::Result<Claim> claim_for_definition();
+
+  // These are in screen_calls.cpp.
+  Reply read_definition();
   Reply open_graphics();
+  void restore_screens_of_device();
 
   // These are in host_calls.cpp.
   std::optional<HostId> host_for_call();

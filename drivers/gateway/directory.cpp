@@ -95,8 +95,8 @@ std::optional<Message> read_vcpus(std::uint32_t flags, const std::string& defini
 }
 
 /// `in` has the arguments after the domain.
-std::optional<Message> read_definition(std::uint32_t procedure, Decoder in,
-                                       const KeptDefinition& kept) {
+std::optional<Message> read_from_definition(std::uint32_t procedure, Decoder in,
+                                            const KeptDefinition& kept) {
   switch (procedure) {
     case proc::domain_get_xml_desc:
       return Encoder{}
@@ -294,7 +294,7 @@ std::optional<Message> Directory::read(const Message& call, const PoolVm& vm) {
   }
   Decoder in{call.body};
   in.domain();
-  return vm.migrates ? std::nullopt : read_definition(call.procedure, in, *kept);
+  return vm.migrates ? std::nullopt : read_from_definition(call.procedure, in, *kept);
 }
 
 // Only a VM's own host may speak of it. The source of a migration would call it paused.

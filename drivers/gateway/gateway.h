@@ -19,6 +19,10 @@ class Gateway {
   /// Opens the socket for one role. Errors: refused (see os::bind_socket()).
   reactor::Result<reactor::Unit> open(ClientRole role, const std::string& path,
                                       const std::string& group);
+  /// Makes the folder for the sockets of the VMs' screens. Errors: refused.
+  reactor::Result<reactor::Unit> open_screens(const std::string& folder, const std::string& group) {
+    return shared_.screens.open(folder, group);
+  }
   /// Takes a connection over.
   void add_client(ClientRole role, int fd);
   /// Does all the work. Call it at the end of each turn of the loop.

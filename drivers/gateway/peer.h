@@ -6,6 +6,7 @@
 
 #include "drivers/gateway/directory.h"
 #include "drivers/gateway/link.h"
+#include "drivers/gateway/screens.h"
 
 namespace drivers::gateway {
 
@@ -25,6 +26,7 @@ struct Shared {
   actors::ports::Broker& broker;
   std::string pki_path;
   Directory directory{broker};
+  Screens screens{loop, broker, pki_path};
   /// A host sees the volumes of another one only after a refresh of its storage pools.
   std::int64_t volume_changes = 1;
   std::map<HostId, std::int64_t> refreshed_at{};  ///< `volume_changes` at its last refresh
@@ -55,6 +57,8 @@ class Peer {
   /// too, so the hosts refuse all that libvirt's own read-only socket refuses.
   bool is_read_only() const { return is_read_only_; }
   void make_read_only() { is_read_only_ = true; }
+  /// True if the client is built on libvirt's own library, as all viewers are. Terraform is not.
+  bool uses_libvirt_library = false;
 
   /// True if the client has left, breaks the protocol, or has read nothing for two minutes. Also if
   /// it has sent no more of a large message for that long.

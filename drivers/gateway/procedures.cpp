@@ -24,9 +24,9 @@ std::map<std::uint32_t, Procedure> make_table() {
                domain_lookup_by_uuid, connect_num_of_defined_domains, connect_list_domains,
                connect_num_of_domains, connect_list_all_domains});
   add({stats}, {connect_get_all_domain_stats});
+  add({definition_read}, {domain_get_xml_desc});
   // Getters.
-  add({vm_read}, {domain_get_xml_desc,
-                  domain_get_autostart,
+  add({vm_read}, {domain_get_autostart,
                   domain_get_info,
                   domain_get_max_memory,
                   domain_get_max_vcpus,

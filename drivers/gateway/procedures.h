@@ -7,14 +7,15 @@
 namespace drivers::gateway {
 
 enum class Route {
-  connection,     ///< the socket answers it itself
-  list,           ///< lists and lookups of VMs: from the inventory
-  stats,          ///< to all hosts with such VMs
-  vm_read,        ///< to the VM's host; it wakes nothing and holds nothing
-  snapshot_read,  ///< the same, but it waits for a migration, which takes the snapshots away
-  vm_change,      ///< to the VM's host, when that is awake and the VM rests
-  disk_change,    ///< the same, and the host must know all volumes
-  guest_command,  ///< a change, but without a grace, because monitoring sends these all day
+  connection,       ///< the socket answers it itself
+  list,             ///< lists and lookups of VMs: from the inventory
+  stats,            ///< to all hosts with such VMs
+  vm_read,          ///< to the VM's host; it wakes nothing and holds nothing
+  definition_read,  ///< the same, and viewers get our sockets for the screens
+  snapshot_read,    ///< the same, but it waits for a migration, which takes the snapshots away
+  vm_change,        ///< to the VM's host, when that is awake and the VM rests
+  disk_change,      ///< the same, and the host must know all volumes
+  guest_command,    ///< a change, but without a grace, because monitoring sends these all day
   start,
   define,         ///< brings XML, perhaps of a new VM
   graphics,       ///< asks for a socket to the VM's screen

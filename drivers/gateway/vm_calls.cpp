@@ -1,11 +1,9 @@
 // The calls about VMs.
 #include <libvirt/libvirt.h>
-#include <netdb.h>
 
 #include <algorithm>
 #include <random>
 
-#include "actors/base/text.h"
 #include "drivers/gateway/call.h"
 #include "drivers/xml/domain_resources.h"
 #include "drivers/xml/domain_xml.h"
@@ -36,18 +34,6 @@ bool shows_no_run(const Message& call, const Message& reply) {
   return call.procedure == proc::domain_get_xml_desc &&
          (in.number() & (VIR_DOMAIN_XML_INACTIVE | VIR_DOMAIN_XML_MIGRATABLE)) == 0 &&
          xml::texts_at(Decoder{reply.body}.text(), "domain/@id").empty();
-}
-
-/// The client completes the connection, so this never blocks.
-reactor::Fd connect_to(const std::string& address, const std::string& port) {
-  addrinfo hints{}, *found = nullptr;
-  hints.ai_flags = AI_NUMERICHOST | AI_NUMERICSERV;
-  if (getaddrinfo(address.c_str(), port.c_str(), &hints, &found) != 0) return reactor::Fd{};
-  const std::unique_ptr<addrinfo, void (*)(addrinfo*)> owned{found, freeaddrinfo};
-  reactor::Fd out{socket(found->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0)};
-  if (connect(out.get(), found->ai_addr, found->ai_addrlen) != 0 && errno != EINPROGRESS)
-    return reactor::Fd{};
-  return out;
 }
 
 }  // namespace
@@ -174,6 +160,7 @@ Call::Reply Call::change_vm() {
     if (const auto vm = broker_.find(domain().vm);
         vm && !vm->active && !broker_.uri_of(vm->host).ok())
       co_return failure(VIR_ERR_OPERATION_INVALID, "domain is not running");
+  if (procedure_.route == Route::disk_change) restore_screens_of_device();
   const auto claim = procedure_.route == Route::define ? claim_for_definition() : claim_for_vm();
   if (!claim.ok()) co_return failure(claim.error());
   const auto grant = co_await acquire(claim.value());
@@ -210,7 +197,7 @@ reactor::Result<actors::ports::Claim> Call::claim_for_definition() {
   const std::string given = in.text();
   if (const auto why = xml::why_no_domain(given))
     return Error{Errc::refused, "this is no XML of a domain: " + *why};
-  const std::string definition = xml::with_uuid(given, random_uuid().text());
+  const std::string definition = xml::with_own_screens(xml::with_uuid(given, random_uuid().text()));
   const auto facts = xml::read_domain(definition);
   if (!facts || facts->requirements.vm == VmId{})
     return Error{Errc::refused, "the domain's UUID is not valid"};
@@ -227,30 +214,6 @@ reactor::Result<actors::ports::Claim> Call::claim_for_definition() {
       out.files[file.id] = {};
   }
   return out;
-}
-
-// libvirt can pass a socket only on its own machine. So we connect to the VM's port instead.
-Call::Reply Call::open_graphics() {
-  const Domain wanted = domain();
-  const Claim claim{Claim::Kind::vm, wanted.vm};
-  const auto grant = co_await acquire(claim);
-  if (!grant.ok()) co_return failure(grant.error());
-  const HostId host = grant.value().hosts.front();
-  const Message question = Encoder{}.domain(wanted).number(0).call(proc::domain_get_xml_desc);
-  Message reply = co_await read_vm(question);
-  if (!reply.ok()) co_return reply;
-  Decoder in{request_.body};
-  in.domain();
-  const std::string port = "domain/devices/graphics[" + std::to_string(in.number() + 1) +
-                           "][listen/@address='0.0.0.0' or listen/@address='::']/@port";
-  const auto ports = xml::texts_at(Decoder{reply.body}.text(), port.c_str());
-  if (!ports.empty() && request_.type == Type::call)
-    screen_ = connect_to(peer_.link_to(host).address(), ports.front());
-  if (screen_.get() >= 0) co_return Encoder{}.number(1).reply();
-  co_return failure(
-      VIR_ERR_OPERATION_UNSUPPORTED,
-      "the VM's screen does not listen on the network; type `virt-viewer -c qemu+ssh://root@" +
-          host.text + "/system " + actors::vm_word(wanted.name, wanted.vm) + "`");
 }
 
 }  // namespace drivers::gateway

@@ -9,6 +9,7 @@
 #include <array>
 #include <cerrno>
 #include <cstring>
+#include <filesystem>
 #include <optional>
 
 #include "reactor/fd.h"
@@ -103,6 +104,18 @@ reactor::Result<BoundSocket> bind_socket(const std::string& path, const std::str
   struct stat made{};
   stat(path.c_str(), &made);
   return BoundSocket{fd, made.st_dev, made.st_ino};
+}
+
+reactor::Result<reactor::Unit> make_socket_folder(const std::string& path,
+                                                  const std::string& group) {
+  std::error_code left;
+  std::filesystem::remove_all(path, left);
+  if (left) return socket_refused(path, left.message());
+  if (mkdir(path.c_str(), 0700) != 0) return socket_call_failed(path, "mkdir");
+  if (group.empty()) return reactor::Unit{};
+  if (auto error = give_to(path, group)) return *error;
+  if (chmod(path.c_str(), 0710) != 0) return socket_call_failed(path, "chmod");
+  return reactor::Unit{};
 }
 
 void remove_socket(const BoundSocket& socket, const std::string& path) {

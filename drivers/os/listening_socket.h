@@ -20,6 +20,11 @@ struct BoundSocket {
 /// no permission).
 reactor::Result<BoundSocket> bind_socket(const std::string& path, const std::string& group);
 
+/// Makes an empty folder for sockets, which our user and this group may enter. Removes the files
+/// that a process has left there. Errors: refused.
+reactor::Result<reactor::Unit> make_socket_folder(const std::string& path,
+                                                  const std::string& group);
+
 /// Removes the socket's file, unless another process has replaced it.
 void remove_socket(const BoundSocket& socket, const std::string& path);
 

@@ -26,6 +26,7 @@
 #include "drivers/xml/capabilities_xml.h"
 #include "drivers/xml/domain_resources.h"
 #include "drivers/xml/domain_xml.h"
+#include "drivers/xml/screens_xml.h"
 #include "reactor/invariant.h"
 #include "tests/gateway/fake_broker.h"
 #include "tools/cli/replay/journal_source.h"
@@ -207,6 +208,7 @@ void xml(Text text) {
   drivers::xml::read_domain(text, "<cpu/>");
   drivers::xml::read_resources(text);
   drivers::xml::read_consoles(text);
+  drivers::xml::with_own_screens(drivers::xml::with_screens_at(std::string{text}, {"/a", ""}));
   drivers::xml::read_capabilities(text);
 }
 

@@ -1,4 +1,4 @@
-// The read-only socket. tests/lab/monitor_test.py compares it with libvirt's own.
+// The read-only socket. tests/lab/clients_test.py compares it with libvirt's own.
 #include <doctest/doctest.h>
 #include <libvirt/libvirt.h>
 

@@ -8,6 +8,7 @@
 #include <thread>
 
 #include "drivers/xml/domain_xml.h"
+#include "drivers/xml/screens_xml.h"
 #include "tools/cli/tail_text.h"
 
 namespace tools::cli {
@@ -60,7 +61,7 @@ Result<api::Place> with_definition(const DefinitionOptions& options) {
   std::string uuid;
   std::ifstream{"/proc/sys/kernel/random/uuid"} >> uuid;
   api::Place out = options.request;
-  out.xml = drivers::xml::with_uuid(xml.value(), uuid);
+  out.xml = drivers::xml::with_own_screens(drivers::xml::with_uuid(xml.value(), uuid));
   return out;
 }
 

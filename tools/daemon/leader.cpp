@@ -146,6 +146,8 @@ reactor::Result<reactor::Unit> Leader::open_gateway() {
   auto opened =
       gateway_.open(ClientRole::admin, base + drivers::kLibvirtSocketEnd, sockets.operators);
   if (!opened.ok()) return opened;
+  opened = gateway_.open_screens(base + drivers::kScreenFolderEnd, sockets.operators);
+  if (!opened.ok()) return opened;
   return gateway_.open(ClientRole::monitor, base + drivers::kMonitorSocketEnd, sockets.group);
 }
 
