@@ -338,7 +338,8 @@ Table sockets(SocketSettings& t, DriverSettings& d) {
        "Empty: nemuri.sock in `state_dir`.",
        kRestart},
       {"socket.group", Text{&t.group, bad_group},
-       "This group may read the tail and the status. Type `usermod -aG GROUP nemuri`, too.",
+       "This group may read the tail and the status, and use `nemuri uri --read-only`. Type "
+       "`usermod -aG GROUP nemuri`, too.",
        kRestart},
       {"socket.admin_group", Text{&t.operators, bad_group},
        "This group may give commands. Trust its members like root on all hosts, because they can "
