@@ -28,6 +28,7 @@ class Broker final : public ports::Broker {
   std::vector<HostId> hosts() const override;
   reactor::Result<std::string> uri_of(const HostId& host) const override;
   bool is_shared(const std::string& path) const override;
+  std::vector<std::string> missing_mounts(const HostId& host) const override;
   std::optional<std::string> object_name(const std::string& uuid) const override;
   Ticket refresh(const HostId& host, const VmId& vm) override;
   bool is_done(Ticket refresh) const override { return !refreshes_.contains(refresh); }

@@ -103,6 +103,20 @@ bool Broker::is_shared(const std::string& path) const {
   });
 }
 
+// The agent knows the mounts that it has seen go. One that has never come shows in a target check.
+std::vector<std::string> Broker::missing_mounts(const HostId& host) const {
+  std::vector<std::string> out;
+  const auto found = pool().hosts.find(host);
+  if (found == pool().hosts.end()) return out;
+  const HostActor& actor = found->second.actor;
+  if (const auto& info = actor.info(); info && info->facts && info->facts->lost_mounts)
+    for (const auto& [mount, cause] : *info->facts->lost_mounts)
+      out.push_back(mount);
+  for (const Rejection& rejection : actor.rejections().all())
+    if (rejection.backend.starts_with('/')) out.push_back(rejection.backend);
+  return out;
+}
+
 std::optional<std::string> Broker::object_name(const std::string& uuid) const {
   for (const auto& [id, host] : pool().hosts)
     if (const auto& info = host.actor.info();

@@ -70,6 +70,9 @@ class Broker {
 
   /// True if the path is on a shared mount. nemuri knows only the mounts that running VMs use.
   virtual bool is_shared(const std::string& path) const = 0;
+  /// The shared mounts that this host is known to lack. Its libvirt takes the empty folder of such
+  /// a mount for the storage.
+  virtual std::vector<std::string> missing_mounts(const HostId& host) const = 0;
   /// The name of the storage pool or network that has this UUID on some host.
   virtual std::optional<std::string> object_name(const std::string& uuid) const = 0;
 

@@ -62,7 +62,12 @@ class Call {
   void restore_screens_of_device();
 
   // These are in host_calls.cpp.
-  std::optional<HostId> host_for_call();
+  /// None: no host is awake. Errors: refused (those that are awake lack the mount).
+  reactor::Task<reactor::Result<std::optional<HostId>>> host_for_call();
+  /// Says why the host knows nothing of this call's storage. None: it may answer.
+  reactor::Task<std::optional<reactor::Error>> why_not_ask(HostId host);
+  /// The XML of the storage pool that the call names. Empty: the host has no such pool.
+  reactor::Task<reactor::Result<std::string>> definition_of_pool(HostId host);
   Reply read_host(Message call);
   void remember(const Message& call, const Message& reply);
   Reply find_by_uuid();

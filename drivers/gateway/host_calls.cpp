@@ -14,7 +14,7 @@ using reactor::Unit;
 
 namespace {
 
-constexpr reactor::Duration kStorageTimeout{30'000}, kHostAnswers{120'000};
+constexpr reactor::Duration kStorageTimeout{30'000}, kHostAnswers{120'000}, kRefreshLasts{30'000};
 constexpr std::size_t kMaxRemembered = 1'024, kMaxVolumes = 16'384;
 
 // A client that only reads must not get an answer that a host would have refused to give it.
@@ -70,19 +70,65 @@ VmId uuid_in(const Message& reply, Object object) {
 
 }  // namespace
 
-// A volume may be local.
-std::optional<HostId> Call::host_for_call() {
+// A volume may be local, so the host on which it was last seen comes first.
+reactor::Task<reactor::Result<std::optional<HostId>>> Call::host_for_call() {
+  std::vector<HostId> hosts;
   const auto seen =
       shared_.volumes.find(procedure_.object == Object::volume ? volume_in(request_).first : "");
   if (seen != shared_.volumes.end() && broker_.uri_of(seen->second.host).ok())
-    return seen->second.host;
-  return peer_.any_host();
+    hosts.push_back(seen->second.host);
+  if (const auto any = peer_.any_host()) hosts.push_back(*any);
+  hosts.append_range(broker_.hosts());
+  std::optional<reactor::Error> refusal;
+  for (const HostId& host : hosts) {
+    refusal = co_await why_not_ask(host);
+    if (!refusal) co_return std::optional{host};
+  }
+  if (refusal) co_return *refusal;
+  co_return std::optional<HostId>{};
+}
+
+// Such a host would call each volume deleted, and would make a new one on its own disk.
+reactor::Task<std::optional<reactor::Error>> Call::why_not_ask(HostId host) {
+  const std::vector<std::string> mounts = broker_.missing_mounts(host);
+  if (mounts.empty()) co_return std::nullopt;
+  std::string path;
+  if (procedure_.object == Object::volume) {
+    path = volume_in(request_).second;
+  } else if (procedure_.object == Object::pool) {
+    const auto definition = co_await definition_of_pool(host);
+    if (!definition.ok()) co_return definition.error();
+    for (std::string& target : xml::texts_at(definition.value(), "pool/target/path/text()"))
+      path = std::move(target);
+  } else if (procedure_.route == Route::volume_lookup) {
+    path = Decoder{request_.body}.text();
+  }
+  path += '/';
+  for (const std::string& mount : mounts)
+    if (path.starts_with(mount + '/'))
+      co_return reactor::Error{reactor::Errc::refused,
+                               host.text + " lacks its mount " + actors::in_quotes(mount) +
+                                   ", so it knows nothing of this storage; repair the mount, or "
+                                   "type `nemuri wake HOST` for a host that has it"};
+  co_return std::nullopt;
+}
+
+reactor::Task<reactor::Result<std::string>> Call::definition_of_pool(HostId host) {
+  Decoder in{request_.body};
+  const std::string name = in.text();
+  const Message call =
+      Encoder{}.text(name).uuid(in.uuid()).number(0).call(proc::storage_pool_get_xml_desc);
+  const auto reply = co_await ask_by_name(host, call, kHostAnswers);
+  if (!reply.ok()) co_return reply.error();
+  co_return reply.value().ok() ? Decoder{reply.value().body}.text() : std::string{};
 }
 
 // Only if all hosts sleep, and nobody has asked this before, a host must wake.
 Call::Reply Call::read_host(Message call) {
   for (const auto end = now() + kRetryFor;;) {
-    auto host = host_for_call();
+    const auto chosen = co_await host_for_call();
+    if (!chosen.ok()) co_return failure(chosen.error());
+    std::optional<HostId> host = chosen.value();
     if (!host && shared_.last_answers.contains(key_of(call, peer_)))
       co_return shared_.last_answers.at(key_of(call, peer_));
     if (!host) {
@@ -92,6 +138,7 @@ Call::Reply Call::read_host(Message call) {
       if (!grant.ok()) co_return failure(grant.error());
       host = grant.value().hosts.front();
       outcome_.reset();
+      if (const auto refusal = co_await why_not_ask(*host)) co_return failure(*refusal);
     }
     if (procedure_.route == Route::volume_read || procedure_.route == Route::volume_lookup)
       co_await refresh_volumes(*host);
@@ -161,6 +208,7 @@ Call::Reply Call::find_volume() {
 }
 
 Call::Attempt Call::find_volume_on(HostId host) {
+  if (const auto refusal = co_await why_not_ask(host)) co_return *refusal;
   co_await refresh_volumes(host);
   auto reply = co_await ask_by_name(host, request_, kHostAnswers);
   if (reply.ok()) note_volume(host, reply.value());
@@ -178,28 +226,30 @@ void Call::note_volume(const HostId& host, const Message& reply) {
 
 // A build or a deletion would format the disks of all hosts, and the client has seen only one.
 reactor::Task<bool> Call::is_on_local_devices(HostId host) {
-  Decoder in{request_.body};
-  std::string definition = in.text();
+  std::string definition = Decoder{request_.body}.text();
   if (procedure_.route == Route::shared_change) {
-    const Message call =
-        Encoder{}.text(definition).uuid(in.uuid()).number(0).call(proc::storage_pool_get_xml_desc);
-    const auto reply = co_await ask_by_name(host, call, kHostAnswers);
-    if (!reply.ok()) co_return true;
-    definition = Decoder{reply.value().body}.text();
+    const auto kept = co_await definition_of_pool(host);
+    if (!kept.ok()) co_return true;
+    definition = kept.value();
   }
   co_return !xml::texts_at(definition, "pool/@type[.='fs' or .='disk' or .='logical' or .='zfs']")
       .empty();
 }
 
 Call::Reply Call::change_volume() {
-  const Claim claim{.kind = Claim::Kind::host, .host = host_for_call().value_or(HostId{})};
+  const auto chosen = co_await host_for_call();
+  if (!chosen.ok()) co_return failure(chosen.error());
+  const Claim claim{.kind = Claim::Kind::host, .host = chosen.value().value_or(HostId{})};
   const auto grant = co_await acquire(claim);
   if (!grant.ok()) co_return failure(grant.error());
   const HostId host = grant.value().hosts.front();
+  if (const auto refusal = co_await why_not_ask(host)) co_return failure(*refusal);
   co_await refresh_volumes(host);
   Message reply = co_await forward(host);
   if (request_.procedure == proc::storage_vol_download) co_return reply;
-  if (shared_.refreshed_at[host] == shared_.volume_changes++) ++shared_.refreshed_at[host];
+  std::int64_t& seen_by_host = shared_.refreshes[host].volume_changes;
+  if (seen_by_host == shared_.volume_changes) ++seen_by_host;
+  ++shared_.volume_changes;
   shared_.last_answers.clear();
   if (procedure_.object == Object::pool) note_volume(host, reply);
   co_return reply;
@@ -256,10 +306,13 @@ Call::Attempt Call::ask_by_name(HostId host, Message call, std::optional<reactor
   co_return co_await ask(host, call, limit);
 }
 
-// libvirt refuses a refresh while it builds a volume. The next call then tries again.
+// libvirt refuses a refresh while it builds a volume. The next call then tries again. A refresh
+// also expires, because a libvirt that has restarted before its mount came has an empty list.
 Call::Step Call::refresh_volumes(HostId host) {
   const std::int64_t changes = shared_.volume_changes;
-  if (shared_.refreshed_at[host] == changes || peer_.is_read_only()) co_return Unit{};
+  const Shared::Refresh last = shared_.refreshes[host];
+  const bool is_fresh = last.volume_changes == changes && now() < last.at + kRefreshLasts;
+  if (is_fresh || peer_.is_read_only()) co_return Unit{};
   const Message list = Encoder{}
                            .number(1)
                            .number(VIR_CONNECT_LIST_STORAGE_POOLS_ACTIVE)
@@ -268,7 +321,7 @@ Call::Step Call::refresh_volumes(HostId host) {
   const auto pools = co_await ask(host, list, kStorageTimeout);
   if (!pools.ok() || !pools.value().ok()) co_return Unit{};
   Decoder in{pools.value().body};
-  bool complete = true;
+  bool complete = broker_.missing_mounts(host).empty();
   for (std::uint32_t left = in.number(); left > 0 && in.ok() && now() < end; --left) {
     const Message refresh =
         Encoder{}.text(in.text()).uuid(in.uuid()).number(0).call(proc::storage_pool_refresh);
@@ -276,7 +329,7 @@ Call::Step Call::refresh_volumes(HostId host) {
     if (!done.ok()) co_return Unit{};
     complete = complete && done.value().ok();
   }
-  if (complete) shared_.refreshed_at[host] = changes;
+  if (complete) shared_.refreshes[host] = {changes, now()};
   co_return Unit{};
 }
 

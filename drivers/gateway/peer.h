@@ -29,7 +29,11 @@ struct Shared {
   Screens screens{loop, broker, pki_path};
   /// A host sees the volumes of another one only after a refresh of its storage pools.
   std::int64_t volume_changes = 1;
-  std::map<HostId, std::int64_t> refreshed_at{};  ///< `volume_changes` at its last refresh
+  struct Refresh {
+    std::int64_t volume_changes = 0;  ///< that the host has seen
+    reactor::Instant at{};
+  };
+  std::map<HostId, Refresh> refreshes{};  ///< the last one of each host
   struct Volume {
     HostId host;
     std::string path;

@@ -204,6 +204,20 @@ TEST_CASE_FIXTURE(Socket, "gateway: a stream that begins before its reply reache
   CHECK(client.read().value().is_stream());
 }
 
+TEST_CASE_FIXTURE(Socket, "gateway: a host without its mount says nothing of the volumes there") {
+  broker.missing = {"/srv/vms"};
+  const auto refusal_of = [&](const Message& message) { return fault_in(call(message).value()); };
+  const Fault lookup =
+      refusal_of(Encoder{}.text("/srv/vms/db.qcow2").call(proc::storage_vol_lookup_by_key));
+  CHECK(lookup.code == VIR_ERR_OPERATION_FAILED);
+  CHECK(lookup.text.contains("h1 lacks its mount"));
+  const Message deletion =
+      Encoder{}.text("vms").text("db").text("/srv/vms/db").call(proc::storage_vol_delete);
+  CHECK(refusal_of(deletion).text.contains("h1 lacks its mount"));
+  const Message beside = Encoder{}.text("/srv/vms2/db.qcow2").call(proc::storage_vol_lookup_by_key);
+  CHECK(reaches_host(beside).procedure == proc::connect_list_all_storage_pools);
+}
+
 TEST_CASE_FIXTURE(Socket, "gateway: the VM of a failed host is active, but not running") {
   using actors::ports::Reachability;
   broker.uri.clear();

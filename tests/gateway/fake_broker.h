@@ -24,6 +24,7 @@ struct FakeBroker final : actors::ports::Broker {
     return reactor::Error{reactor::Errc::unreachable, host.text + " is asleep"};
   }
   bool is_shared(const std::string&) const override { return false; }
+  std::vector<std::string> missing_mounts(const actors::HostId&) const override { return missing; }
   std::optional<std::string> object_name(const std::string&) const override { return {}; }
   Ticket claim(actors::ports::Claim) override { return ++claims; }
   std::optional<reactor::Result<actors::ports::Grant>> poll(Ticket) override {
@@ -39,6 +40,7 @@ struct FakeBroker final : actors::ports::Broker {
   std::vector<actors::HostId> awake{{"h1"}};
   actors::ports::Definitions kept;
   std::string uri;  ///< of h1
+  std::vector<std::string> missing;
   Ticket claims = 0;
   std::vector<std::optional<reactor::Error>> outcomes;
 };

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Vagrant, a Prometheus exporter and parallel downloads on the pool's libvirt sockets."""
+"""Vagrant, a Prometheus exporter and clients of storage on the pool's libvirt sockets."""
 import concurrent.futures
 import os
 import socket
@@ -130,6 +130,27 @@ class Clients(ToolsTest):
             for line in ("\nlibvirt_up 1", counter("a"), 'libvirt_domain_info_virtual_cpus{domain="b"'):
                 self.assertIn(line, page)
             self.assertNotIn(counter("b"), page)
+
+    def test_a_host_without_its_mount_does_not_answer_for_the_volumes(self):
+        self.begin(awake=("h1", "h2"))
+        self.start_on("h2", "db")
+        pool = self.connect(self.uri)
+        blind = pool.getHostname()  # the host that this connection asks first
+        other = {"h1": "h2", "h2": "h1"}[blind]
+        self.move("db", other)
+        mend = self.break_storage(blind, "unmounted")
+        self.lab("restart-libvirtd", blind)
+        until(lambda: "mount_lost" in str(self.controller.status()["alerts"]), 120, "nemuri knows of the lost mount")
+        self.assertEqual(pool.storageVolLookupByKey(f"{SHARED}/db.qcow2").name(), "db.qcow2")
+        shared = pool.storagePoolLookupByName("shared")
+        self.assertEqual(shared.listVolumes(), ["db.qcow2"])
+        shared.createXML("<volume><name>new.raw</name><capacity>1048576</capacity></volume>")
+        self.assertEqual(self.on(blind, f"ls {SHARED}"), "")
+        self.assertEqual(self.on(other, f"ls {SHARED}").split(), ["db.qcow2", "new.raw"])
+
+        mend()
+        until(lambda: "mount_lost" not in str(self.controller.status()["alerts"]), 60, "the mount is back")
+        self.assertEqual(sorted(shared.listVolumes()), ["db.qcow2", "new.raw"])
 
     def test_parallel_downloads_on_one_connection_all_end(self):
         self.begin()
