@@ -217,4 +217,27 @@ TEST_CASE("advice: Redis forgets a precopy that cannot converge, so nemuri only 
   CHECK(pool.status().alerts.empty());
 }
 
+// The simulation's operator types the `nemuri recover` that the tail advises.
+TEST_CASE(
+    "advice: Redis forgets a broken postcopy, and its source returns after the VM's restart") {
+  Scenario scenario = ServerPool::scenario({}, {{FaultKind::controller_killed, {}, 45s, 60s},
+                                                {FaultKind::redis_emptied, {}, 46s, 55s},
+                                                {FaultKind::host_crash, {"h2"}, 47s, 50s}});
+  scenario.settings.migration.mode = actors::ports::MigrationMode::postcopy;
+  WatchedPool pool{scenario};
+  REQUIRE(pool.run.command(actors::api::Migrate{{}, "a", {"h2"}}).ok());
+  pool.wait_until([&] { return pool.tail.contains("reports: resumed"); });
+  pool.fail(FaultKind::postcopy_broken, "h1");
+  pool.cut_off("h1");
+  pool.wait(6min);
+  REQUIRE(pool.places() == "a1b1c3");
+  pool.run.models().world().define(1, 0);
+  pool.run.models().world().begin(1, 0);
+  pool.reconnect("h1");
+  pool.wait_for(ReasonCode::incomplete_copy_left);
+  REQUIRE(pool.places() == "a1a2b1c3");
+  pool.wait_for(ReasonCode::repair_done);
+  CHECK(pool.places() == "a2b1c3");
+}
+
 }  // namespace advice_test

@@ -77,7 +77,8 @@ vms:
   const actors::Pool& pool() const { return run.reconciler().pool(); }
   /// Each VM with the number of its host.
   std::string places() {
-    CHECK(run.checker().broken().empty());
+    for (const std::string& rule : run.checker().broken())
+      FAIL_CHECK(rule);
     std::string out;
     for (const Vm& vm : run.models().world().vms())
       for (const std::size_t host : vm.on)

@@ -168,7 +168,13 @@ void InvariantChecker::check_act(const HostId& host, const VmId& vm, DomainAct a
       there && (act == DomainAct::discard || (act == DomainAct::destroy && is_part(there->state)));
   if (destroys && given_up_ == vm && !runs_here(there->state))
     models_.world().lose(*models_.world().find(vm));
-  if (destroys && !owned.runs_nowhere()) broke("destroyed", vm.text());  // rule 4
+  // `nemuri recover` may remove the failed part of a migration while the whole VM runs elsewhere.
+  const auto has_whole_vm = [&](std::size_t other) {
+    return runs_here(models_.world().domain(other, *models_.world().find(vm))->state);
+  };
+  const bool is_leftover = destroys && in_repair_ == vm && is_failed(there->state) &&
+                           std::ranges::any_of(owned.on, has_whole_vm);
+  if (destroys && !is_leftover && !owned.runs_nowhere()) broke("destroyed", vm.text());  // rule 4
   const bool stops = act == DomainAct::shut_down || act == DomainAct::switch_off;
   if (stops && !to_stop_.contains(*models_.world().find(vm))) broke("stopped unasked", vm.text());
   if (act == DomainAct::abort) check_abort(host, vm);
@@ -235,6 +241,7 @@ void InvariantChecker::check(const actors::Reconciler& reconciler) {
 
 void InvariantChecker::note_repair(const std::optional<actors::Repair>& repair) {
   const actors::VmRepair* vm = repair ? repair->current() : nullptr;
+  in_repair_ = repair ? repair->saved().plan.question.vm : VmId{};
   given_up_ =
       vm && repair->saved().plan.question.options.give_up ? std::optional{vm->id} : std::nullopt;
   if (vm && vm->steps.front().boots()) to_boot_.insert(*models_.world().find(vm->id));

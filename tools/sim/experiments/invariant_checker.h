@@ -88,6 +88,7 @@ class InvariantChecker final : private sim::WorldListener {
   std::set<std::size_t> hosts_changed_, vms_changed_;
   std::vector<actors::VmId> leaving_;  ///< VMs that began to wait or to move in this turn
   std::map<actors::HostId, std::set<actors::VmId>> tickets_;  ///< some may be returned by now
+  actors::VmId in_repair_{};              ///< the operator has named it in `nemuri recover`
   std::optional<actors::VmId> given_up_;  ///< the operator lets the repair drop its memory
   std::set<std::size_t> to_boot_;         ///< the operator has confirmed their start
   std::set<std::size_t> to_stop_;         ///< the operator has asked for their stop

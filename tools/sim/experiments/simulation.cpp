@@ -16,6 +16,7 @@ namespace {
 constexpr Duration kStatsKept{3'600'000};  // conf.yaml: redis.keep
 constexpr Duration kLease{5'000};          // conf.yaml: redis.lease
 constexpr Duration kRecordEvery{1'000};
+constexpr Duration kOperatorTakes{30'000};  // to follow an advice, or to try it again
 
 /// True if a new reconciler starts in this scenario. It then reads the last samples again.
 bool started_again(const Scenario& scenario) {
@@ -35,6 +36,8 @@ Simulation::Simulation(const Scenario& scenario, SimulationOptions options)
       recover_until_(scenario.recover_until),
       reboot_until_(scenario.reboot_until),
       operator_until_(scenario.operator_until),
+      redis_forgets_(
+          std::ranges::contains(scenario.faults, FaultKind::redis_emptied, &Fault::kind)),
       models_(loop_, scenario),
       checker_(loop_, models_, scenario.settings) {
   if (options_.journal || started_again(scenario)) models_.store().keep_stats(kStatsKept);
@@ -45,7 +48,7 @@ Simulation::Simulation(const Scenario& scenario, SimulationOptions options)
   }
   models_.on_controller([this] { kill_controller(); }, [this] { start_controller(); });
   if (std::max(scenario.recover_until, scenario.work_until) > Duration{} || options_.definitions ||
-      settings_.power.on_failure != actors::OnFailure::alert)
+      redis_forgets_ || settings_.power.on_failure != actors::OnFailure::alert)
     definitions_.emplace();
   start_controller();
   models_.start(*this);
@@ -92,9 +95,20 @@ void Simulation::read(const actors::Change& line) {
   checker_.read(line);
   if (broker_) broker_->note(line);
   if (options_.changed) options_.changed(line);
+  if (line.reason.code == actors::ReasonCode::incomplete_copy_left && redis_forgets_)
+    remove_incomplete_copy(VmId::parse(line.id).value());
   if (line.reason.code != actors::ReasonCode::broken_by_owner) return;
   const VmId vm = VmId::parse(line.id).value();
   if (!models_.store().moves().contains(vm)) models_.hands().repair(*models_.world().find(vm));
+}
+
+// Types `nemuri recover VM`, as the tail advises, until the copy is gone.
+void Simulation::remove_incomplete_copy(const VmId& vm) {
+  loop_.after(kOperatorTakes, [this, vm] {
+    if (!superseded_on(reconciler().pool().inventory.at(vm))) return;
+    recover({{}, vm.text()});
+    remove_incomplete_copy(vm);
+  });
 }
 
 void Simulation::recover(const actors::api::Recover& request, Duration reads) {

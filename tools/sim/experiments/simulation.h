@@ -89,6 +89,7 @@ class Simulation final : private actors::ports::HypervisorListener {
   void play_reboot(reactor::Random& random);
   void clear_up();
   void abort_long_migrations();
+  void remove_incomplete_copy(const actors::VmId& vm);
   void start_controller();
   void read(const actors::Change& line);
   void kill_controller();
@@ -99,6 +100,7 @@ class Simulation final : private actors::ports::HypervisorListener {
   actors::Settings settings_;
   const SimulationOptions options_;
   const reactor::Instant recover_until_, reboot_until_, operator_until_;
+  const bool redis_forgets_;  ///< a fault empties it, so some migrations need an operator
   sim::Models models_;
   InvariantChecker checker_;
   std::optional<actors::ports::Definitions> definitions_;
