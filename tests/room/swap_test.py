@@ -55,6 +55,16 @@ def on_both(*words):
     return results
 
 
+def share_of_twin(pgbench, from_s, to_s):
+    """The guest's rate, divided by that of its twin.
+
+    The speed of the emulator changes all the time, but for both guests alike. Besides, one of two equal guests can be
+    up to 30 % faster for as long as it runs. So only the change of this share shows what the reclaim costs.
+    """
+    guest, twin = (sum(pgbench[name]["rates"][from_s // 10:to_s // 10]) for name in ("guest", "twin"))
+    return guest / twin
+
+
 class Swap(Story):
     @classmethod
     def setUpClass(cls):
@@ -144,16 +154,15 @@ class Swap(Story):
             for host in HOSTS:
                 on(host, f"cat >{os.path.basename(file)}", input=pathlib.Path(REPO, file).read_text(encoding="utf-8"))
         on_both("boot")
-        on_both("pgbench", "60")  # shows how much two equal guests differ
+        before = on_both("pgbench", "120")
         configure("reclaim", "true")
         on_both("await_swap")
         configure("cold_after", "1h")  # the default; with less, the agent soon takes again what it has given back
         for host, result in on_both("pgbench", "180").items():
             with self.subTest(host):
-                guest, twin = result["guest"], result["twin"]
-                self.assertGreaterEqual(guest["mib_in_swap"], 1024 * 0.3)
-                self.assertEqual(twin["mib_in_swap"], 0)
-                self.assertGreaterEqual(sum(guest["rates"][11:17]), sum(twin["rates"][11:17]) * 0.95)
+                self.assertGreaterEqual(result["guest"]["mib_in_swap"], 1024 * 0.3)
+                self.assertEqual(result["twin"]["mib_in_swap"], 0)
+                self.assertGreaterEqual(share_of_twin(result, 110, 170), share_of_twin(before[host], 0, 110) * 0.95)
 
     def test_6_no_fast_job_is_killed_or_refused(self):
         for guard in ("kernel", "earlyoom"):
