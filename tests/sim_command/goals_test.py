@@ -114,7 +114,8 @@ class Goals(unittest.TestCase):
         for memory in ("24GiB", "32GiB", "64GiB"):
             with self.subTest(memory):
                 sizes = [f"hosts.{host}.memory={memory}" for host in ("first", "mini{n}")]
-                self.assertLessEqual(self.week("home_lab", RECLAIM, *sizes)("energy_j"), self.week("home_lab", *sizes)("energy_j"))
+                without = self.week("home_lab", "conf.memory.reclaim=false", *sizes)
+                self.assertLessEqual(self.week("home_lab", RECLAIM, *sizes)("energy_j"), without("energy_j"))
 
     @unittest.skipUnless(TRACES, "NEMURI_TRACES names no folder")
     def test_office(self):

@@ -78,6 +78,9 @@ std::variant<Scenario, config::Faults> read_tree(const YAML::Node& root,
   in.folder = folder;
   read_top(in, root);
   read_conf(in, root["conf"]);
+  // `false` counts each QEMU, too, so that runs with and without reclaim have the same VMs.
+  if (in.reader.places().contains("conf.memory.reclaim"))
+    in.out.settings.vm_overhead = actors::ports::kQemuOverhead;
   read_link(in, root["link"]);
   read_hosts(in, root);
   if (in.reader.places().contains("conf.rules"))
