@@ -3,6 +3,7 @@
 #include <libvirt/libvirt.h>
 
 #include <algorithm>
+#include <array>
 #include <set>
 #include <utility>
 
@@ -68,6 +69,13 @@ Message number_reply(std::uint64_t value) {
 /// Stands for "none" in any type: a count, an empty list, or no job.
 Message zeros(std::size_t words) {
   return Encoder{}.raw(std::string(4 * words, '\0')).reply();
+}
+
+/// The procedure, the VM and the device of a call.
+std::string key_of_counters(const Message& call) {
+  Decoder in{call.body};
+  const VmId vm = in.domain().vm;
+  return Encoder{}.number(call.procedure).uuid(vm).raw(in.rest()).take();
 }
 
 Message read_metadata(Decoder in, const std::string& definition) {
@@ -143,7 +151,28 @@ Message no_such_vm(const std::string& name) {
                  "Domain not found: the pool has no VM " + actors::in_quotes(name));
 }
 
-std::optional<Message> without_counters(const Message& call) {
+void Directory::note_counters(const Message& call, const Message& reply) {
+  constexpr std::size_t kMaxReplies = 65'536, kMaxBytes = 512;
+  constexpr auto kWithCounters = std::to_array<std::uint32_t>(
+      {proc::domain_get_info, proc::domain_block_stats, proc::domain_interface_stats});
+  if (!std::ranges::contains(kWithCounters, call.procedure)) return;
+  if (call.body.size() + reply.body.size() > kMaxBytes) return;
+  if (counters_.size() >= kMaxReplies) counters_.clear();
+  counters_[key_of_counters(call)] = reply.body;
+}
+
+std::uint64_t Directory::last_cpu_time(const Message& call) const {
+  constexpr std::size_t kBytesBeforeCpuTime = 24;
+  const auto last = counters_.find(key_of_counters(call));
+  if (last == counters_.end()) return 0;
+  Decoder in{last->second};
+  in.raw(kBytesBeforeCpuTime);
+  return in.hyper();
+}
+
+std::optional<Message> Directory::last_counters(const Message& call) const {
+  if (const auto last = counters_.find(key_of_counters(call)); last != counters_.end())
+    return Encoder{}.raw(last->second).reply();
   const auto unsupported = [](std::size_t counters) {  // each is -1, in 64 bits
     return Encoder{}.raw(std::string(8 * counters, '\xff')).reply();
   };
@@ -171,9 +200,7 @@ std::uint32_t Directory::id_of(const VmId& vm) {
   auto id = static_cast<std::uint32_t>((vm.high() ^ vm.low()) % kIds + 1);
   while (owners_.contains(id) && broker_.find(owners_.at(id)))
     id += kIds;
-  const VmId former = std::exchange(owners_[id], vm);
-  ids_.erase(former);
-  cpu_times_.erase(former);
+  ids_.erase(std::exchange(owners_[id], vm));
   return ids_[vm] = id;
 }
 
@@ -188,13 +215,6 @@ std::string Directory::translate(std::string xml, const VmId& vm) {
   if (at != std::string::npos)
     xml.replace(first, xml.find('\'', first) - first, std::to_string(id_of(vm)));
   return xml;
-}
-
-void Directory::note_info(const VmId& vm, const Message& reply) {
-  constexpr std::size_t kBytesBeforeCpuTime = 24;
-  Decoder in{reply.body};
-  in.raw(kBytesBeforeCpuTime);
-  cpu_times_[vm] = in.hyper();
 }
 
 std::vector<PoolVm> Directory::select(std::uint32_t flags) const {
@@ -284,7 +304,7 @@ std::optional<Message> Directory::read(const Message& call, const PoolVm& vm) {
           .hyper(memory)
           .hyper(memory)
           .number(static_cast<std::uint16_t>(kept->summary.vcpus))
-          .hyper(cpu_times_.contains(vm.id) && vm.active ? cpu_times_.at(vm.id) : 0)
+          .hyper(vm.active ? last_cpu_time(call) : 0)
           .reply();
     case proc::domain_snapshot_num:
     case proc::domain_has_current_snapshot: return none_unless(kept->has_snapshots, 1);

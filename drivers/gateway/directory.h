@@ -24,9 +24,12 @@ class Directory {
   Domain translate(Domain domain);
   std::string translate(std::string xml, const VmId& vm);
 
-  /// Keeps the CPU time from a host's reply to virDomainGetInfo(). read() repeats it, because
-  /// Prometheus would take a 0 for a restart, and count all CPU time again afterwards.
-  void note_info(const VmId& vm, const Message& reply);
+  /// Keeps a host's reply if it has counters of the VM. They are repeated while that host is away,
+  /// because Prometheus would take a lower value for a restart, and then count everything again.
+  void note_counters(const Message& call, const Message& reply);
+  /// Answers a call for counters with their last values, or else as libvirt does for counters that
+  /// it lacks. None: this call has no such answer.
+  std::optional<Message> last_counters(const Message& call) const;
 
   /// `flags` are those of virConnectListAllDomains().
   std::vector<PoolVm> select(std::uint32_t flags) const;
@@ -40,16 +43,14 @@ class Directory {
 
  private:
   Message look_up(const Message& call);
+  std::uint64_t last_cpu_time(const Message& call) const;
 
   const actors::ports::Broker& broker_;
   std::map<std::uint32_t, VmId> owners_;
   std::map<VmId, std::uint32_t> ids_;
-  std::map<VmId, std::uint64_t> cpu_times_;
+  std::map<std::string, std::string> counters_;  ///< the bodies of replies, by their calls
 };
 
 Message no_such_vm(const std::string& name);
-/// Answers a call for a VM's counters as libvirt does for counters that it lacks. None: this call
-/// has no such answer.
-std::optional<Message> without_counters(const Message& call);
 
 }  // namespace drivers::gateway

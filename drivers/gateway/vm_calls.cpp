@@ -68,8 +68,7 @@ Call::Reply Call::read_vm(Message call) {
     const bool good =
         reply.ok() && reply.value().ok() && !(vm->migrates && shows_no_run(call, reply.value()));
     if (after && (after->host != vm->host || after->migrates != vm->migrates)) continue;
-    if (good && call.procedure == proc::domain_get_info)
-      shared_.directory.note_info(vm->id, reply.value());
+    if (good) shared_.directory.note_counters(call, reply.value());
     if (good && call.procedure == proc::domain_get_xml_desc)
       co_return Encoder{}
           .text(shared_.directory.translate(Decoder{reply.value().body}.text(), vm->id))
@@ -87,12 +86,13 @@ Call::Reply Call::read_vm(Message call) {
                     "the VM's migration does not end; see nemuri status");
 }
 
-// An exporter ends its whole scrape at the first error. So a client that only reads hears that a VM
-// has no counters while its host is away. Other clients get the error, which names the cause.
+// An exporter ends its whole scrape at the first error. So a client that only reads gets a VM's
+// last counters while its host is away. Other clients get the error, which names the cause.
 std::optional<Message> Call::read_without_host(const Message& call, const PoolVm& vm) {
   if (auto known = shared_.directory.read(call, vm)) return known;
   const bool host_answers = vm.migrates && broker_.uri_of(vm.host).ok();
-  return peer_.is_read_only() && !host_answers ? without_counters(call) : std::nullopt;
+  return peer_.is_read_only() && !host_answers ? shared_.directory.last_counters(call)
+                                               : std::nullopt;
 }
 
 // Builds the call for the statistics of some VMs, which have one host. libvirt waits for each VM

@@ -2,6 +2,7 @@
 """Vagrant, a Prometheus exporter and clients of storage on the pool's libvirt sockets."""
 import concurrent.futures
 import os
+import re
 import socket
 import subprocess
 import unittest
@@ -17,7 +18,6 @@ libvirt.registerErrorHandler(lambda *_: None, None)
 
 VAGRANTFILE = """Vagrant.configure("2") do |config|
   config.vm.define "box"
-  config.vm.network :public_network, dev: "br0", type: "bridge"
   config.vm.provider :libvirt do |libvirt|
     libvirt.uri = ENV["LIBVIRT_DEFAULT_URI"]
     libvirt.driver = "qemu"
@@ -118,18 +118,19 @@ class Clients(ToolsTest):
                     return page.read().decode()
             except urllib.error.URLError:
                 return ""
-        counter = 'libvirt_domain_block_stats_read_bytes_total{{domain="{}"'.format
-        page = until(scrape, 30, "the exporter answers")
-        for line in ("\nlibvirt_up 1", counter("a"), counter("b")):
-            self.assertIn(line, page)
+
+        def bytes_read(vm, page):
+            found = re.search(rf'libvirt_domain_block_stats_read_bytes_total{{domain="{vm}".*}} (\d+)', page)
+            return int(found[1]) if found else None
+        before = until(lambda: bytes_read("b", scrape()), 30, "b has read its boot sector")
         self.lab.let_wakes_fail("h2")
         self.addCleanup(self.lab.let_wakes_fail, "h2", False)
         self.lab("crash", "h2")
         for _ in range(2):  # the first scrape begins before nemuri has noticed
             page = scrape()
-            for line in ("\nlibvirt_up 1", counter("a"), 'libvirt_domain_info_virtual_cpus{domain="b"'):
-                self.assertIn(line, page)
-            self.assertNotIn(counter("b"), page)
+            self.assertIn("\nlibvirt_up 1", page)
+            self.assertIsNotNone(bytes_read("a", page))
+            self.assertGreaterEqual(bytes_read("b", page), before)
 
     def test_a_host_without_its_mount_does_not_answer_for_the_volumes(self):
         self.begin(awake=("h1", "h2"))
