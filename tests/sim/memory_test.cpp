@@ -1,6 +1,7 @@
 // memory.reclaim on simulated rack servers, with the bad cases.
 #include <doctest/doctest.h>
 
+#include "actors/views/status.h"
 #include "tools/sim/experiments/simulation.h"
 
 namespace memory_test {
@@ -94,6 +95,21 @@ TEST_CASE_FIXTURE(Pool, "reclaim: a host sleeps, and each guest keeps its minimu
   for (std::size_t vm = 0; vm < scenario.vms.size(); ++vm)
     CHECK(swapped(vm) <= kGib * 8);
   CHECK(sla().shortages == 0);
+}
+
+TEST_CASE_FIXTURE(Pool, "reclaim: the status shows what the guests need, when that is measured") {
+  const auto needed_gib = [this] {
+    Kib all;
+    for (const auto& host : actors::status_of(reactor::Instant{now}, sim->reconciler()).hosts)
+      all += host.memory_needed;
+    return all.count / kGib.count;
+  };
+  run(1min);
+  CHECK(needed_gib() >= 16 * 13);
+  pack();
+  run(10min);  // the sample begins again for a VM that has moved
+  CHECK(needed_gib() > 3 * 13);
+  CHECK(needed_gib() < 6 * 13);
 }
 
 TEST_CASE_FIXTURE(Pool, "reclaim: the tail says when a host cannot be emptied after all") {

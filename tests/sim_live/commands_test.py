@@ -23,7 +23,7 @@ class Commands(WithSimulation):
         self.start("--simulate", NO_ROOM, "--state-dir", self.state)
         first = self.tail().wait(LIMIT, actor="vm", to="moving")["name"]
         status = self.typed("status", "--wide").stdout
-        self.assertRegex(status, r"\nhot .* 2\.0/4\.0 +0\.5 +2 .*\nfull .* 2\.0/2\.0 +0\.5 +2 ")
+        self.assertRegex(status, r"\nhot .* 2\.0/4\.0 +2\.0 +2 .*\nfull .* 2\.0/2\.0 +2\.0 +2 ")  # no need is measured
         self.assertRegex(status, r"\n(mail|web) +hot +running .* full +room on full; other VMs must leave")
         self.assertRegex(self.typed("pool", "pause", "--wait").stdout,
                          f"(?s)the migration of {first} from full to hot.*no migration runs\n$")

@@ -42,7 +42,9 @@ class Web(RunningPool):
     def check_memory_and_the_row_of_a_migration(self, browser):
         memory = browser.run("return [...document.querySelectorAll('.figure.memory')].map(one => one.textContent)")
         self.assertEqual(sum(float(text.split(" of 15.5 GiB")[0]) for text in memory), 7)
-        self.assertRegex(" ".join(memory), r"GiB, [0-9.]+ needed")
+        self.assertNotIn("needed", " ".join(memory))  # only memory.reclaim measures that
+        self.assertEqual(browser.run("""showHost({n: 'srv0', s: 'awake', f: 0, c: 0, m: 1, u: 4 << 20, l: 8 << 20, need: 1 << 20, v: []});
+            return hosts.get('srv0').box.querySelector('.figure.memory').textContent"""), "4.0 of 8.0 GiB, 1.0 needed")
         rows = "return [...document.querySelectorAll('#lines li')].map(row => row.innerText.replace(/\\s+/g, ' '))"
         moved = until(lambda: [row for row in browser.run(rows) if " moved " in row and "sleep" in row], "a row shows the migration")
         self.assertRegex(moved[-1], r"vm \w+ moved (srv\d) → srv\d leaves \1, so that the host can sleep$")
