@@ -48,7 +48,7 @@ struct LibvirtSettings {
 inline constexpr const char* kCommandSocketEnd = ".commands";
 /// The same for the pool's libvirt socket.
 inline constexpr const char* kLibvirtSocketEnd = ".libvirt";
-/// The same for its read-only twin.
+/// The read-only libvirt socket's path is the tail socket's path plus this suffix.
 inline constexpr const char* kMonitorSocketEnd = ".monitor";
 /// The same for the folder that has a socket for each screen of a VM.
 inline constexpr const char* kScreenFolderEnd = ".screens";

@@ -70,7 +70,8 @@ VmId uuid_in(const Message& reply, Object object) {
 
 }  // namespace
 
-// A volume may be local, so the host on which it was last seen comes first.
+// Chooses an awake host that has the call's storage. A volume may be local, so the host on which it
+// was last seen comes first.
 reactor::Task<reactor::Result<std::optional<HostId>>> Call::host_for_call() {
   std::vector<HostId> hosts;
   const auto seen =

@@ -36,7 +36,8 @@ void rename_children(const pugi::xml_node& parent, const char* from, const char*
     child.set_name(to);
 }
 
-// Without `autoport`, virt-manager would add "port=-1" to each change of the screen.
+// Renames the host's port and address, and adds a <listen> for our socket. It also sets `autoport`,
+// because otherwise virt-manager would add "port=-1" to each change of the screen.
 void redirect_screen(pugi::xml_node graphics, const std::string& socket) {
   for (const char* name : kPlaceAttributes)
     graphics.attribute(name).set_name(name_on_host(name).c_str());
@@ -75,7 +76,8 @@ void restore_screen(pugi::xml_node graphics) {
   }
 }
 
-/// Writes the element into `xml`, from which it was read. libvirt writes no ">" into an attribute.
+/// Replaces the element's old text in `xml`, from which it was read. A search for ">" finds the end
+/// of a tag, because libvirt escapes that character in attributes.
 void write_back(const pugi::xml_node& graphics, std::string& xml) {
   constexpr std::string_view kEndTag = "</graphics";
   const auto begin = static_cast<std::size_t>(graphics.offset_debug() - 1);
