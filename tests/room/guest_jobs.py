@@ -1,9 +1,11 @@
 """guest_jobs.py STEP [WORD...]: a step of swap_test.py with real programs. Runs in a server, and prints JSON."""
 import concurrent.futures
+import contextlib
 import json
 import re
 import socket
 import sys
+import threading
 import time
 
 from guests import FILL_CACHE, JVM, MADV_COLLAPSE, WAIT_S, Guest, shell
@@ -11,6 +13,7 @@ from guests import FILL_CACHE, JVM, MADV_COLLAPSE, WAIT_S, Guest, shell
 NAME, SIZE_MIB = f"programs-{socket.gethostname()}", 1024
 TWIN = f"twin-{socket.gethostname()}"  # the same guest, which nemuri leaves alone
 START_MIB = SIZE_MIB * 3 // 10 + 1
+TURN_S = 0.25
 JOBS = {"jvm": JVM, "one": "take 400", "two": "take 200 & take 200 && wait $!"}
 
 
@@ -18,6 +21,32 @@ def on_each(step):
     """Both guests do it at the same time, so the other work of their server slows them equally."""
     with concurrent.futures.ThreadPoolExecutor() as threads:
         return dict(zip(("guest", "twin"), threads.map(step, (NAME, TWIN))))
+
+
+@contextlib.contextmanager
+def taking_turns():
+    """Lets only one guest run at a time, in turns of equal length.
+
+    Linux would switch between them every few milliseconds. Each guest would then get all its timer interrupts, which
+    take most of an emulated core. The rate would be a small remainder, and vary much.
+    """
+    switches = [Guest(name).cgroup / "vcpu0/cgroup.freeze" for name in (NAME, TWIN)]
+    ended = threading.Event()
+
+    def alternate():
+        while not ended.wait(TURN_S):
+            switches.reverse()
+            switches[0].write_text("1")
+            switches[1].write_text("0")
+        switches[0].write_text("0")
+
+    with concurrent.futures.ThreadPoolExecutor() as threads:
+        turns = threads.submit(alternate)
+        try:
+            yield
+        finally:
+            ended.set()
+            turns.result()
 
 
 def boot_one(name):
@@ -45,7 +74,8 @@ def pgbench(seconds):
         return {"mib_in_swap": swapped, "rates": [float(rate) for rate in re.findall(r"([\d.]+) tps,", output)],
                 "faults": guest.stat()["pgmajfault"] - faults, "mib_left": guest.swapped_mib(),
                 "huge_mib": guest.stat()["anon_thp"] >> 20}
-    return on_each(measure)
+    with taking_turns():
+        return on_each(measure)
 
 
 def await_swap():

@@ -143,7 +143,7 @@ class Swap(Story):
             self.assertIn("bad_pages=0", room("order", host, vm, "verify"))
             on(host, f"virsh 'destroy {vm}; undefine {vm}'")
 
-    def test_5_a_database_regains_its_rate_within_two_minutes(self):
+    def test_5_a_database_begins_with_a_third_in_swap(self):
         configure("reclaim", "false")
         use_zswap("srv1", True)
         configure("memory_reserve", "1360MiB")  # so two guests of 1 GiB fit only with swap
@@ -154,15 +154,15 @@ class Swap(Story):
             for host in HOSTS:
                 on(host, f"cat >{os.path.basename(file)}", input=pathlib.Path(REPO, file).read_text(encoding="utf-8"))
         on_both("boot")
-        before = on_both("pgbench", "120")
+        type(self).before = on_both("pgbench", "120")
         configure("reclaim", "true")
         on_both("await_swap")
         configure("cold_after", "1h")  # the default; with less, the agent soon takes again what it has given back
-        for host, result in on_both("pgbench", "180").items():
+        type(self).after = on_both("pgbench", "180")
+        for host, result in self.after.items():
             with self.subTest(host):
                 self.assertGreaterEqual(result["guest"]["mib_in_swap"], 1024 * 0.3)
                 self.assertEqual(result["twin"]["mib_in_swap"], 0)
-                self.assertGreaterEqual(share_of_twin(result, 110, 170), share_of_twin(before[host], 0, 110) * 0.95)
 
     def test_6_no_fast_job_is_killed_or_refused(self):
         for guard in ("kernel", "earlyoom"):
@@ -170,6 +170,13 @@ class Swap(Story):
                 with self.subTest(host, guard=guard):
                     self.assertEqual(result["passed"], dict.fromkeys(("jvm", "one", "two"), ROUNDS))
                     self.assertEqual(result["left"], f"250 oom_kill 0 {int(guard == 'earlyoom')}")
+
+    # This check of step 5 comes last, because a failure skips all later steps.
+    def test_7_the_database_had_regained_its_rate_within_two_minutes(self):
+        for host in HOSTS:
+            with self.subTest(host):
+                share_before = share_of_twin(self.before[host], 0, 110)
+                self.assertGreaterEqual(share_of_twin(self.after[host], 110, 170), share_before * 0.95)
 
 
 if __name__ == "__main__":
