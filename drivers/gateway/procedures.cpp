@@ -8,6 +8,7 @@ namespace drivers::gateway {
 
 namespace {
 
+// NOLINTNEXTLINE(readability-function-size): it is one table, and has no branches
 std::map<std::uint32_t, Procedure> make_table() {
   using enum Route;
   using enum Object;

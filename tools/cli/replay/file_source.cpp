@@ -90,7 +90,7 @@ class FileSource final : public JournalSource {
     std::int64_t first_line = 1, number = 1;
     std::ifstream in{path_};
     for (std::string line; std::getline(in, line); ++number) {
-      if (!line.starts_with(kEntryLine) || line.find(R"("state":")") == std::string::npos) continue;
+      if (!line.starts_with(kEntryLine) || !line.contains(R"("state":")")) continue;
       const StoredEntry entry{entry_in(line).value_or(JournalFields{}), {}};
       if (entry.wall() > since) break;
       state_at = entry.wall();
