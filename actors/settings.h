@@ -242,6 +242,8 @@ struct Settings {
   Duration cold_after{3'600'000};      ///< memory.cold_after
   std::int64_t swap_writes_pct = 100;  ///< memory.swap_writes_per_day, of a host's RAM
   Duration ticket_timeout{60'000};
+  /// How long a host that has woken gets for its storage and networks. A ticket outlasts this.
+  Duration backends_come_within() const { return ticket_timeout * 3 / 4; }
   Duration snapshot_every{300'000};
   Duration startup_timeout{20'000};  ///< how long a new controller waits for missing hosts
   /// The URI of libvirtd on every host. ADDRESS is replaced by what the host's agent reports.

@@ -48,6 +48,8 @@ struct LibvirtSettings {
 inline constexpr const char* kCommandSocketEnd = ".commands";
 /// The same for the pool's libvirt socket.
 inline constexpr const char* kLibvirtSocketEnd = ".libvirt";
+/// The storage pool that exists on a host while nemuri reads or writes a VM's state files there.
+inline constexpr const char* kStatePool = "nemuri-vm-state";
 /// The read-only libvirt socket's path is the tail socket's path plus this suffix.
 inline constexpr const char* kMonitorSocketEnd = ".monitor";
 /// The same for the folder that has a socket for each screen of a VM.

@@ -223,7 +223,7 @@ lab_suite(lab alerts doctor last_night memory network_disks operator paper power
 lab_suite(migrations faults precopy resume takeover twice)
 lab_suite(outages failover recover redis)
 lab_suite(hands hands)
-lab_suite(tools clients in_use screens socket)
+lab_suite(tools clients in_use placement screens shared_objects socket vm_state)
 if(lab_tests)
   message(FATAL_ERROR "Add these tests to a suite: ${lab_tests}")
 endif()

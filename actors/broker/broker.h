@@ -13,8 +13,6 @@ class Broker final : public ports::Broker {
   Broker(const reactor::Scheduler& loop, Controller& controller)
       : loop_(loop), controller_(controller) {}
 
-  /// Call this with each line of the tail.
-  void note(const Change& change);
   /// Renews the inhibitors.
   void tick();
   /// True while a client changes something.
@@ -26,10 +24,14 @@ class Broker final : public ports::Broker {
   std::optional<ports::PoolVm> find(const VmId& vm) const override;
   const ports::Definitions& definitions() const override { return controller_.definitions(); }
   std::vector<HostId> hosts() const override;
+  std::vector<HostId> all_hosts() const override;
   reactor::Result<std::string> uri_of(const HostId& host) const override;
   bool is_shared(const std::string& path) const override;
   std::vector<std::string> missing_mounts(const HostId& host) const override;
   std::optional<std::string> object_name(const std::string& uuid) const override;
+  std::vector<HostId> hosts_with_object(const std::string& name,
+                                        bool is_storage_pool) const override;
+  std::vector<HostId> hosts_with_volume(const std::string& end_of_path) const override;
   Ticket refresh(const HostId& host, const VmId& vm) override;
   bool is_done(Ticket refresh) const override { return !refreshes_.contains(refresh); }
 
@@ -39,12 +41,19 @@ class Broker final : public ports::Broker {
 
  private:
   struct Open {
-    enum class Phase { queued, waiting, confirming, granted };
+    enum class Phase {
+      queued,
+      checking,  ///< the hosts are asked whether they suit a new VM
+      waiting,
+      confirming,
+      granted
+    };
     ports::Claim claim;
     Inhibitor inhibitor;
     Phase phase = Phase::queued;
-    std::vector<HostId> hosts{};
-    std::optional<HostId> starts_on{};
+    std::optional<Suitability> suitability{};
+    std::optional<HostId> host{};
+    bool starts = false;  ///< the pool has a Start for this call
     std::optional<reactor::Instant> stuck_since{};
     std::optional<reactor::Error> error{};
   };
@@ -53,15 +62,18 @@ class Broker final : public ports::Broker {
 
   const Pool& pool() const { return controller_.reconciler().pool(); }
   Step advance(Ticket ticket, Open& open);
-  Step begin(Open& open);
+  Step begin(Ticket ticket, Open& open);
   Step begin_with_vm(Open& open);
-  Step begin_with_new_vm(Open& open);
+  Step begin_with_new_vm(Ticket ticket, Open& open);
+  reactor::Result<HostId> host_without_room(const Suitability& hosts) const;
   reactor::Result<HostId> host_with_files(const ports::Claim& claim) const;
   bool is_taken(const Open& open) const;
   std::optional<VmId> vm_like(const ports::VmRequirements& definition) const;
-  Step vm_rests(const VmId& vm) const;
-  Step find_hosts(Open& open) const;
+  Step vm_rests(const Open& open);
+  Step end_migration(const VmId& vm);
+  Step find_host(Open& open) const;
   void renew(Open& open);
+  std::vector<HostId> hosts_with(const std::function<bool(const ports::HostFacts&)>& has) const;
   std::vector<Input> graces_after(const Open& open, bool changed) const;
 
   const reactor::Scheduler& loop_;

@@ -84,6 +84,12 @@ std::vector<HostId> Broker::hosts() const {
   return out;
 }
 
+std::vector<HostId> Broker::all_hosts() const {
+  std::vector<HostId> out;
+  std::ranges::transform(pool().in_order(), std::back_inserter(out), &Host::name);
+  return out;
+}
+
 reactor::Result<std::string> Broker::uri_of(const HostId& host) const {
   const auto found = pool().hosts.find(host);
   if (found == pool().hosts.end())
@@ -103,7 +109,8 @@ bool Broker::is_shared(const std::string& path) const {
   });
 }
 
-// The agent knows the mounts that it has seen go. One that has never come shows in a target check.
+// The agent knows the mounts that it has seen go, and those of fstab. Others show in a target
+// check.
 std::vector<std::string> Broker::missing_mounts(const HostId& host) const {
   std::vector<std::string> out;
   const auto found = pool().hosts.find(host);
@@ -123,6 +130,34 @@ std::optional<std::string> Broker::object_name(const std::string& uuid) const {
         info && info->facts && info->facts->objects.contains(uuid))
       return info->facts->objects.at(uuid);
   return std::nullopt;
+}
+
+std::vector<HostId> Broker::hosts_with(
+    const std::function<bool(const ports::HostFacts&)>& has) const {
+  std::vector<HostId> out;
+  for (const Host* host : pool().in_order())
+    if (!host->actor.record().is_dead() && host->info() && host->info()->facts &&
+        has(*host->info()->facts))
+      out.push_back(host->name());
+  return out;
+}
+
+std::vector<HostId> Broker::hosts_with_object(const std::string& name, bool is_storage_pool) const {
+  return hosts_with([&](const ports::HostFacts& facts) {
+    return std::ranges::any_of(facts.objects, [&](const auto& object) {
+      const auto& [uuid, its_name] = object;
+      return its_name == name &&
+             is_storage_pool ==
+                 (facts.storage_pools && std::ranges::contains(*facts.storage_pools, uuid));
+    });
+  });
+}
+
+std::vector<HostId> Broker::hosts_with_volume(const std::string& end_of_path) const {
+  return hosts_with([&](const ports::HostFacts& facts) {
+    const auto is_it = [&](const std::string& path) { return path.ends_with(end_of_path); };
+    return facts.local_volumes && std::ranges::any_of(*facts.local_volumes, is_it);
+  });
 }
 
 // A migration polls its hosts itself, and counts their answers.

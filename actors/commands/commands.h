@@ -5,6 +5,7 @@
 #include <functional>
 
 #include "actors/api/requests.h"
+#include "actors/policy/suitability.h"
 #include "actors/reconciler/reconciler.h"
 
 namespace actors::commands {
@@ -46,9 +47,10 @@ inline bool ends_later(std::optional<reactor::Instant> one, std::optional<reacto
 std::optional<reactor::Error> unknown_host(const Pool& pool, const std::vector<HostId>& hosts);
 
 // These are in vms.cpp. `vm` is read from the request's XML.
-Decision accept(const Context& context, const api::Place& request, const ports::VmRequirements& vm);
-Decision accept(const Context& context, const api::Create& request,
-                const ports::VmRequirements& vm);
+Decision accept(const Context& context, const api::Place& request, const ports::VmRequirements& vm,
+                const Suitability& hosts = {});
+Decision accept(const Context& context, const api::Create& request, const ports::VmRequirements& vm,
+                const Suitability& hosts = {});
 Decision accept(const Context& context, const api::Start& request);
 Decision accept(const Context& context, const api::Stop& request);
 Decision accept(const Context& context, const api::Migrate& request);

@@ -4,6 +4,7 @@
 #include "actors/base/text.h"
 #include "actors/commands/commands.h"
 #include "actors/pool/blockers.h"
+#include "actors/pool/start_checks.h"
 #include "actors/pool/vm_lookup.h"
 #include "actors/views/status.h"
 
@@ -46,9 +47,12 @@ void say_empty(const Pool& pool, const std::vector<HostId>& hosts, std::vector<s
     out.push_back(why_may_be_on(host)
                       ? id.text + " has not answered, so nemuri cannot see whether VMs run there"
                       : "no VM runs on " + id.text + " any more");
-    if (std::ranges::count(inactive_vms(pool), id, &InactiveVm::host) > 0)
-      out.push_back("its VMs that are shut off stay there; `nemuri recover " + id.text +
-                    "` moves them");
+    if (std::ranges::contains(inactive_vms(pool), id, &InactiveVm::host))
+      out.push_back(fmt::format(
+          "VMs that are shut off stay there; {}",
+          host.actor.connected()
+              ? "`nemuri recover " + id.text + "` moves them, or says why it cannot"
+              : "nemuri moves them when the host is awake; type `nemuri wake " + id.text + "`"));
     end += " " + id.text;
   }
   out.push_back(end);
@@ -71,7 +75,10 @@ struct UntilEmpty {
       const Host& host = context.pool.hosts.at(id);
       if (!host.actor.in_maintenance())
         return refusal("the maintenance of " + id.text + " has ended");
-      add_what_is_left(context, host, out.waits_for);
+      const bool is_moving = host.in_repair && context.pool.repair->saved().plan.question.is_move();
+      if (is_moving || !definitions_to_move(context.pool, host).empty())
+        out.waits_for.push_back(id.text + " still has VMs that are shut off");
+      if (!is_moving) add_what_is_left(context, host, out.waits_for);
     }
     if (!out.waits_for.empty()) return nothing_left(context, out);
     say_empty(context.pool, hosts, out.messages);

@@ -56,7 +56,10 @@ Decision accept(const Context& context, const api::Repair& request) {
   const RepairPlan& plan = request.plan;
   const std::optional<HostId>& host = plan.question.host;
   if (!plan.acts) return refusal("this plan has nothing to do");
-  if (context.pool.repair) return refusal("another `nemuri recover` is at work; see nemuri tail");
+  if (const auto& other = context.pool.repair)
+    return refusal(other->saved().plan.question.is_move()
+                       ? "nemuri is moving a VM that is shut off; try again in a moment"
+                       : "another `nemuri recover` is at work; see nemuri tail");
   if (auto unknown = host ? unknown_host(context.pool, {*host}) : std::nullopt) return *unknown;
   Accepted out{{input::RepairAsked{plan}}, {}, {context.pool.settings.pool}, is_repaired};
   out.answer.messages = {"The controller does this now. Ctrl-C does not stop it."};

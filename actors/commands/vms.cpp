@@ -63,6 +63,11 @@ Result<bool> has_stopped(const Change& change, const HostId& host) {
   return refusal("a copy on another host has stopped, but the VM may still run on " + host.text);
 }
 
+// A VM that migrates may end on either host.
+Result<bool> has_stopped_anywhere(const Change& change, const HostId& source) {
+  return enters(change, VmState::gone) ? Result<bool>{true} : has_stopped(change, source);
+}
+
 Result<bool> has_moved(const Change& change, const HostId& target) {
   if (enters(change, VmState::gone)) return refusal("the VM no longer runs");
   if (!enters(change, VmState::running) && !enters(change, VmState::unmanaged)) return false;
@@ -102,20 +107,30 @@ void count_new_vms(const Pool& pool, ClusterView& cluster) {
   }
 }
 
-// On a host that the operator has named, nemuri makes room.
-Result<HostId> host_for(const Pool& pool, const ports::VmRequirements& vm, const HostId& wanted) {
+reactor::Error lacks_room(const Pool& pool, const Suitability& hosts) {
+  std::string why = "no host that the rules allow has room for this VM";
+  for (const Host* host : pool.in_order())
+    if (const auto lack = hosts.lack_on(host->name()); lack && !hosts.is_possible(host->name())) {
+      why += ", and its disks and networks (" + *lack + ")";
+      break;
+    }
+  return refusal(why + "; with --on HOST, nemuri tries to make room there");
+}
+
+// On a host that the operator has named, or that has the VM's state files, nemuri makes room.
+Result<HostId> host_for(const Pool& pool, const ports::VmRequirements& vm, const HostId& named,
+                        const Suitability& hosts) {
   if (std::string why = why_not_create(pool, vm.vm, clean(vm.name)); !why.empty())
     return refusal(std::move(why));
   if (const auto fault = label_fault(vm)) return refusal("the VM has " + *fault);
   if (const auto fault = label_without_host(vm.labels, pool.settings.hosts))
     return refusal("the VM has " + *fault);
+  const HostId wanted = named.text.empty() ? hosts.has_state.value_or(named) : named;
   if (wanted.text.empty()) {
     ClusterView cluster{{}, pool};
     count_new_vms(pool, cluster);
-    if (const HostView* best = cluster.place(vm)) return best->host->name();
-    return refusal(
-        "no host that the rules allow has room for this VM; with --on HOST, nemuri tries to make "
-        "room there");
+    if (const HostView* best = hosts.place(cluster, vm)) return best->host->name();
+    return lacks_room(pool, hosts);
   }
   if (auto unknown = unknown_host(pool, {wanted})) return *std::move(unknown);
   const Host& host = pool.hosts.at(wanted);
@@ -190,22 +205,25 @@ Decision cancel_start(const Pool& pool, const VmId& vm) {
 
 }  // namespace
 
-Decision accept(const Context& context, const api::Place& request,
-                const ports::VmRequirements& vm) {
-  const auto host = host_for(context.pool, vm, request.to);
+Decision accept(const Context& context, const api::Place& request, const ports::VmRequirements& vm,
+                const Suitability& hosts) {
+  const auto host = host_for(context.pool, vm, request.to, hosts);
   if (!host.ok()) return host.error();
   return Accepted{{}, {.vm = vm.vm, .host = host.value(), .messages = {host.value().text}}};
 }
 
-Decision accept(const Context& context, const api::Create& request,
-                const ports::VmRequirements& vm) {
-  const auto host = host_for(context.pool, vm, request.to);
+Decision accept(const Context& context, const api::Create& request, const ports::VmRequirements& vm,
+                const Suitability& hosts) {
+  const auto host = host_for(context.pool, vm, request.to, hosts);
   if (!host.ok()) return host.error();
   if (context.pool.is_in_repair(vm.vm)) return refusal(to_text({ReasonCode::in_repair}));
   Accepted out =
       until_line(input::CreateAsked{vm.vm, host.value(), vm.name, vm.memory, false, vm.binding},
                  vm.vm, host.value(), has_started);
   out.answer.messages = {host.value().text};
+  if (hosts.has_state && hosts.has_state != host.value())
+    out.answer.messages.push_back("the VM does not get the UEFI variables or TPM state that " +
+                                  hosts.has_state->text + " has kept");
   return out;
 }
 
@@ -234,10 +252,11 @@ Decision accept(const Context& context, const api::Stop& request) {
   if (!found.ok()) return found.error();
   const VmId& vm = found.value();
   if (!context.pool.vms.contains(vm)) return cancel_start(context.pool, vm);
-  if (std::string why = why_not_stop(context.pool, vm); !why.empty())
+  if (std::string why = why_not_stop(context.pool, vm, request.at_once); !why.empty())
     return refusal(std::move(why));
   const HostId& host = context.pool.vms.at(vm).actor.host();
-  Accepted out = until_line(input::StopAsked{vm, request.at_once}, vm, host, has_stopped);
+  const auto ends = context.pool.migration_of(vm) ? has_stopped_anywhere : has_stopped;
+  Accepted out = until_line(input::StopAsked{vm, request.at_once}, vm, host, ends);
   out.subjects.insert(host.text);
   return out;
 }

@@ -34,8 +34,9 @@ Controller::Controller(reactor::Scheduler& loop, Ports ports, ControllerSetup se
       setup_(std::move(setup)),
       reconciler_(setup_.settings, setup_.policies),
       journal_(std::to_string(setup_.wall_clock().count()), setup_.version),
-      collector_(ports.hypervisor, ports.wake, [this] {
-        return repair::Knowledge{loop_.now(), reconciler_.pool(), definitions()};
+      collector_(ports.hypervisor, ports.wake, surveyor_, [this] {
+        return repair::Knowledge{loop_.now(), reconciler_.pool(), definitions(),
+                                 setup_.wall_clock()};
       }) {
   if (ports.definitions) cache_.emplace(ports.hypervisor, *ports.definitions);
   keep_state(EntryKind::start);
@@ -103,6 +104,7 @@ bool Controller::end_turn() {
   inbox_.reserve(inputs.size());
   const reactor::Instant now = loop_.now();
   const Turn turn = reconciler_.turn(now, inputs);
+  failed_starts_.insert_range(turn.failed_starts);
   auto entry = journal_.turn(now, setup_.wall_clock(), std::move(inputs), turn);
   if (!entry) return true;
   for (const Change& change : entry->changes) {
@@ -221,14 +223,17 @@ void Controller::refresh(const HostId& host, const VmId& vm, const std::function
   });
 }
 
-// First drops the XML of VMs that no longer wait to be started.
-void Controller::keep_definition(const VmId& vm, std::string xml) {
-  std::erase_if(definitions_, [this](const auto& kept) {
-    return std::ranges::none_of(reconciler().pool().hosts, [&](const auto& host) {
-      return host.second.starts.contains(kept.first);
-    });
+std::optional<std::string> Controller::take_failed_start(const VmId& vm) {
+  const auto failed = failed_starts_.extract(vm);
+  return failed ? std::optional{failed.mapped()} : std::nullopt;
+}
+
+// First drops the VMs that no longer wait to be started.
+void Controller::keep_definition(const ports::DefinitionSummary& vm, std::string xml) {
+  std::erase_if(new_vms_, [this](const auto& kept) {
+    return !reconciler().pool().host_of_start(kept.first);
   });
-  definitions_[vm] = std::move(xml);
+  new_vms_[vm.needs.vm] = {std::move(xml), vm.resources};
 }
 
 // These functions are not in the header, because every use of an Input is slow to compile.
@@ -237,6 +242,7 @@ void Controller::tick() {
   if (leading_ && inbox_.empty()) save_histories();
   if (cache_ && reconciler_.leads())
     cache_->tick(loop_.now(), setup_.wall_clock(), reconciler_.pool());
+  surveyor_.tick();
   put(input::Ticked{});
 }
 
@@ -253,7 +259,7 @@ void Controller::stats(ports::MigrationStats stats) {
 }
 
 void Controller::reply(ports::Reply reply) {
-  put(input::AgentReply{std::move(reply)});
+  if (!surveyor_.take(reply)) put(input::AgentReply{std::move(reply)});
 }
 
 void Controller::deleted(HostId host, std::string why) {

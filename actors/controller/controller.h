@@ -67,8 +67,14 @@ class Controller final : public ports::HypervisorListener, public ports::StoreLi
   void confirm(ports::Done<reactor::Unit> done) { ports_.store.commit({}, std::move(done)); }
   /// Polls the VM on this host, gives the answer a turn, and reads its definition.
   void refresh(const HostId& host, const VmId& vm, const std::function<void()>& done);
-  /// Keeps the XML for the input::CreateAsked that follows.
-  void keep_definition(const VmId& vm, std::string xml);
+  /// Returns and forgets why a client's start of this VM has failed. None: it has not failed.
+  std::optional<std::string> take_failed_start(const VmId& vm);
+  /// Finds out which hosts suit a VM that the pool does not have. `done` runs once, perhaps inside
+  /// this call, and at the latest after twice kProbeTimeout.
+  void check_hosts(const ports::DefinitionSummary& new_vm,
+                   std::function<void(const Suitability&)> done);
+  /// Keeps the definition for the input::CreateAsked that follows. A client's start needs no `xml`.
+  void keep_definition(const ports::DefinitionSummary& vm, std::string xml);
   /// Makes a plan for `nemuri recover`. This and definitions() need Ports::definitions.
   void plan_repair(const RepairQuestion& question, repair::FactCollector::Done done) {
     collector_.look({question}, std::move(done));
@@ -129,6 +135,7 @@ class Controller final : public ports::HypervisorListener, public ports::StoreLi
   void carry_out(const effect::PingWitness& effect);
   void carry_out(const effect::IdentifyBmc& effect);
   void carry_out(const effect::PlanRepair& effect);
+  void carry_out(const effect::PlanMove& effect);
   void carry_out(const effect::ReadCloud& effect);
   void carry_out(const effect::Act& effect);
   void carry_out(const effect::SaveDefinition& effect);
@@ -144,6 +151,18 @@ class Controller final : public ports::HypervisorListener, public ports::StoreLi
   ports::Done<reactor::Unit> reporter(const Effect& effect);
   void report(const Effect& effect, const std::optional<input::Failure>& failure);
 
+  // These are in host_checks.cpp.
+  void carry_out(const effect::CheckStart& effect);
+  void check_target(const VmId& vm, const RepairStep& step, const ports::Done<reactor::Unit>& done);
+
+  // These are in state_transfer.cpp. Each does the current step of the repair.
+  void copy_files(const VmId& vm, const RepairStep& step, const ports::Done<reactor::Unit>& done);
+  void restore_files(const ports::KeptDefinition& kept, const HostId& host,
+                     const ports::Done<reactor::Unit>& done);
+  void move_snapshots(const VmId& vm, const RepairStep& step,
+                      const ports::Done<reactor::Unit>& done);
+  void wipe_files(const VmId& vm, const HostId& host, const ports::Done<reactor::Unit>& done);
+
   // These are in snapshot_transfer.cpp.
   bool prepares(const MigrationId& id) const;
   void save_snapshots(const effect::SaveDefinition& effect, const ports::VmSnapshots& snapshots,
@@ -158,9 +177,15 @@ class Controller final : public ports::HypervisorListener, public ports::StoreLi
   Reconciler reconciler_;
   Journal journal_;
   std::optional<repair::DefinitionCache> cache_;
+  Surveyor surveyor_{loop_, ports_.commands, reconciler_};
   repair::FactCollector collector_;
   std::vector<Input> inbox_;
-  std::map<VmId, std::string> definitions_;  ///< XML of the VMs to create
+  struct NewVm {
+    std::string xml;
+    std::vector<ports::Resource> resources;
+  };
+  std::map<VmId, NewVm> new_vms_;              ///< those that are to be created
+  std::map<VmId, std::string> failed_starts_;  ///< as in Turn, until the Broker takes them
   /// The running Hypervisor::look_up() calls. The value is true if the call must be repeated.
   std::map<std::pair<HostId, VmId>, bool> status_reads_;
   std::list<input::Searched> searches_;

@@ -48,6 +48,8 @@ std::optional<KeptDefinition> definition_of(const VmId& vm, const HostId& host,
   const auto has = [&](auto kind) {
     return std::ranges::count(description.snapshots, kind, &ports::VmSnapshot::kind) > 0;
   };
+  ports::VmSnapshots without_flag = snapshots;
+  std::erase_if(without_flag, [](const auto& one) { return one.kind == autostart; });
   return KeptDefinition{.host = host,
                         .name = clean_name(summary->needs.name),
                         .autostart = has(autostart),
@@ -55,10 +57,12 @@ std::optional<KeptDefinition> definition_of(const VmId& vm, const HostId& host,
                         .has_snapshots = has(snapshot),
                         .has_checkpoints = has(checkpoint),
                         .xml = xml,
-                        .summary = *summary};
+                        .summary = *summary,
+                        .snapshots = std::move(without_flag)};
 }
 
 void DefinitionCache::tick(reactor::Instant now, reactor::Duration wall, const Pool& pool) {
+  wall_ = wall;
   if (now >= next_scan_) {
     next_scan_ = now + kScanEvery * (1 + std::ssize(pool.inventory.all()) / kVmsOfScan);
     find_due(now, pool);
@@ -105,6 +109,13 @@ std::optional<HostId> DefinitionCache::source_of(const Pool& pool, const VmId& i
   return vm.runs() || !is_out_of_reach(definitions_.find(id), pool) ? host : std::nullopt;
 }
 
+DefinitionCache::Version DefinitionCache::version_of(const Pool& pool, const HostId& host,
+                                                     const VmId& vm) {
+  const auto runs = pool.vms.find(vm);
+  return {host, pool.inventory.at(vm).on(host).domain_id,
+          runs == pool.vms.end() ? std::nullopt : runs->second.attachments.state_version};
+}
+
 void DefinitionCache::find_due(reactor::Instant now, const Pool& pool) {
   due_.clear();
   std::erase_if(reads_, [&](const auto& read) {
@@ -114,28 +125,48 @@ void DefinitionCache::find_due(reactor::Instant now, const Pool& pool) {
     const auto host = source_of(pool, id, vm);
     if (!host) continue;
     const auto last = reads_.find(id);
-    if (last != reads_.end() && last->second.host == *host &&
-        last->second.domain_id == vm.on(*host).domain_id)
-      continue;
+    if (last != reads_.end() && last->second.version == version_of(pool, *host, id)) continue;
     due_[*host].insert(id);
   }
 }
 
 void DefinitionCache::read(reactor::Instant now, const Pool& pool, const HostId& host,
                            const VmId& vm, const std::function<void()>& done) {
-  reads_[vm] = {host, pool.inventory.at(vm).on(host).domain_id, now + read_interval(pool)};
+  const Version version = version_of(pool, host, vm);
+  reads_[vm] = {version, now + read_interval(pool)};
   hypervisor_.describe(host, vm, [=, this, &pool, runs = pool.vms.contains(vm)](const auto& read) {
     auto next = read.ok() ? definition_of(vm, host, read.value()) : std::nullopt;
     if (!next || is_in_transit(pool, vm)) return done();
     const KeptDefinition* kept = definitions_.find(vm);
     next->runs = runs;
     if (kept) next->unmovable = kept->unmovable;
+    if (kept && !next->summary.state_files.empty()) next->state = kept->state;
     if (pool.vms.contains(vm)) next->unmovable = tie_of(pool.vms.at(vm));
     if (kept && (kept->outdated_on != host || (kept->host == host && !runs)))
       next->outdated_on = kept->outdated_on;
-    (void)definitions_.put(vm, *std::move(next));
+    if (definitions_.put(vm, *std::move(next)).ok()) copy_state(pool, vm, version);
     done();
   });
+}
+
+// Only a VM that runs changes its state files. So they are read when its agent has seen a change,
+// and when the VM has started, stopped or moved. After a failure, the next read() tries again.
+void DefinitionCache::copy_state(const Pool& pool, const VmId& vm, const Version& version) {
+  const KeptDefinition& kept = *definitions_.find(vm);
+  const auto last = copied_.find(vm);
+  const bool is_current = last != copied_.end() && last->second == version && kept.has_state_copy();
+  if (kept.summary.state_files.empty() || is_current) return;
+  hypervisor_.read_files(
+      version.host, kept.summary.state_files,
+      [this, &pool, vm, version, began = wall_](const reactor::Result<ports::StateFiles>& files) {
+        // A migration or an undefine may have deleted the files before they were read.
+        const KeptDefinition* now = definitions_.find(vm);
+        if (!files.ok() || !now || source_of(pool, vm, pool.inventory.at(vm)) != version.host)
+          return;
+        KeptDefinition next = *now;
+        next.state = {files.value(), began};
+        if (definitions_.put(vm, std::move(next)).ok()) copied_[vm] = version;
+      });
 }
 
 // A VM is deleted if its host answers, and no host has it. A lost VM has an operation. The
@@ -157,6 +188,7 @@ void DefinitionCache::forget_deleted(reactor::Duration wall, const Pool& pool) {
   }
   for (const VmId& vm : expired)
     definitions_.drop(vm);
+  std::erase_if(copied_, [this](const auto& copy) { return !definitions_.find(copy.first); });
 }
 
 // The pool forgets the VMs of a dead host, so their definitions must say which of them ran.
@@ -169,7 +201,8 @@ void DefinitionCache::prepare(const Findings& findings, const ports::Done<reacto
     if (!kept && !is_new) continue;
     KeptDefinition next = is_new ? one.definitions.at(step->from) : *kept;
     if (kept)
-      std::tie(next.outdated_on, next.unmovable) = std::tie(kept->outdated_on, kept->unmovable);
+      std::tie(next.outdated_on, next.unmovable, next.state) =
+          std::tie(kept->outdated_on, kept->unmovable, kept->state);
     if (findings.declares_dead) next.outdated_on = findings.question.host;
     if (findings.declares_dead && one.facts.kept_from_dead) next.runs = one.facts.interrupted;
     const auto put = definitions_.put(one.vm, std::move(next));

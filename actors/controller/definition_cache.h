@@ -1,6 +1,6 @@
 // Keeps the definitions of all VMs up to date. It reads a definition when its VM has started,
 // stopped or moved, and again each minute; less often above 1 200 VMs. It asks each host for one
-// definition at a time.
+// definition at a time. It also copies a VM's UEFI variables and TPM state after each change.
 #pragma once
 #include "actors/policy/repair_plans.h"
 #include "actors/ports/hypervisor.h"
@@ -31,22 +31,32 @@ class DefinitionCache {
            const ports::Done<reactor::Unit>& done);
 
  private:
-  struct Read {
+  /// If this changes, the definition or the state files may have changed.
+  struct Version {
     HostId host;
-    std::int64_t domain_id = 0;  ///< 0: the VM is shut off
+    std::int64_t domain_id = 0;                  ///< 0: the VM is shut off
+    std::optional<std::string> state_version{};  ///< as in ports::Attachments
+    friend bool operator==(const Version&, const Version&) = default;
+  };
+  struct Read {
+    Version version;
     reactor::Instant again{};
   };
 
+  static Version version_of(const Pool& pool, const HostId& host, const VmId& vm);
   std::optional<HostId> host_of(const VmId& id, const VmEntry& vm) const;
   void find_due(reactor::Instant now, const Pool& pool);
   std::optional<HostId> source_of(const Pool& pool, const VmId& id, const VmEntry& vm) const;
   void read(reactor::Instant now, const Pool& pool, const HostId& host, const VmId& vm,
             const std::function<void()>& done);
+  void copy_state(const Pool& pool, const VmId& vm, const Version& version);
   void forget_deleted(reactor::Duration wall, const Pool& pool);
 
   ports::Hypervisor& hypervisor_;
   Definitions& definitions_;
   std::map<VmId, Read> reads_;
+  std::map<VmId, Version> copied_;  ///< when the state files were last read
+  reactor::Duration wall_{};        ///< of the last tick
   std::map<HostId, std::set<VmId>> due_;
   std::set<HostId> asked_;
   HostId last_asked_;  ///< the hosts take turns

@@ -149,10 +149,20 @@ void Controller::carry_out(const effect::IdentifyBmc& effect) {
 
 void Controller::carry_out(const effect::PlanRepair& effect) {
   if (!ports_.definitions) return;
-  collector_.look({.question = {effect.host}, .as_if_off = effect.as_if_off},
+  collector_.look({.question = {.host = effect.host, .cause = RepairCause::failover},
+                   .as_if_off = effect.as_if_off},
                   [this, effect](const auto& plan, const auto&) {
                     put(input::RepairPlanned{effect.host, effect.as_if_off, plan});
                   });
+}
+
+void Controller::carry_out(const effect::PlanMove& effect) {
+  const auto done = [this, effect](RepairPlan plan, const auto&) {
+    plan.question = effect.question;
+    put(input::MovePlanned{std::move(plan)});
+  };
+  if (!ports_.definitions) return done({}, repair::Findings{});
+  collector_.look({effect.question}, done);
 }
 
 void Controller::carry_out(const effect::ReadCloud& /*effect*/) {
@@ -275,7 +285,7 @@ void Controller::carry_out(const effect::Create& effect) {
   const auto& repair = reconciler_.pool().repair;
   if (repair && repair->does(RepairAction::create, effect.vm))
     return cache_->use(*repair->current(), effect.host, ports::Definition::add, reporter(effect));
-  ports_.hypervisor.start(effect.host, definitions_[effect.vm], ports::Definition::add,
+  ports_.hypervisor.start(effect.host, new_vms_[effect.vm].xml, ports::Definition::add,
                           reporter(effect));
 }
 
@@ -307,6 +317,11 @@ void Controller::carry_out(const effect::RepairCall& effect) {
   if (effect.action == RepairAction::autostart)
     return ports_.hypervisor.restore_snapshots(
         effect.host, effect.vm, {{ports::SnapshotKind::autostart, "flag", {}}}, done);
+  const RepairStep& step = vm.steps.front();
+  if (effect.action == RepairAction::check_target) return check_target(vm.id, step, done);
+  if (effect.action == RepairAction::copy_files) return copy_files(vm.id, step, done);
+  if (effect.action == RepairAction::move_snapshots) return move_snapshots(vm.id, step, done);
+  if (effect.action == RepairAction::wipe_files) return wipe_files(vm.id, effect.host, done);
   cache_->use(vm, effect.host, ports::Definition::only, done);
 }
 

@@ -7,7 +7,7 @@ namespace actors::repair {
 void FactCollector::look(Findings findings, Done done) {
   const At look = looks_.insert(looks_.end(), {std::move(findings), std::move(done)});
   const std::optional<HostId> host = host_to_read(known_(), look->findings.question);
-  if (!host) return begin(look, std::nullopt);
+  if (!host || look->findings.question.is_move()) return begin(look, std::nullopt);
   if (look->findings.as_if_off) return begin(look, ports::Power::off);
   wake_.read(*host, [this, look](const auto& power) {
     begin(look, power.ok() ? std::optional{power.value()} : std::nullopt);
@@ -36,8 +36,12 @@ void FactCollector::ask_next(At look) {
       ask_next(look);
     });
   }
-  look->done(plan_for(known_(), look->findings), look->findings);
-  looks_.erase(look);
+  surveyor_.ask(resources_to_survey(known_(), look->findings), {},
+                [this, look](const Survey& survey) {
+                  look->findings.survey = survey;
+                  look->done(plan_for(known_(), look->findings), look->findings);
+                  looks_.erase(look);
+                });
 }
 
 // Calls about the target of a broken migration can hang (libvirt.md §3), so it is not described.

@@ -4,6 +4,7 @@
 
 #include <list>
 
+#include "actors/controller/surveyor.h"
 #include "actors/policy/repair_plans.h"
 #include "actors/ports/host_wake.h"
 #include "actors/ports/hypervisor.h"
@@ -14,9 +15,9 @@ class FactCollector {
  public:
   using Done = std::function<void(const RepairPlan&, const Findings&)>;
 
-  FactCollector(ports::Hypervisor& hypervisor, ports::HostWake& wake,
+  FactCollector(ports::Hypervisor& hypervisor, ports::HostWake& wake, Surveyor& surveyor,
                 std::function<Knowledge()> known)
-      : hypervisor_(hypervisor), wake_(wake), known_(std::move(known)) {}
+      : hypervisor_(hypervisor), wake_(wake), surveyor_(surveyor), known_(std::move(known)) {}
   /// `findings` has no answers yet. `done` runs once, perhaps inside this call.
   void look(Findings findings, Done done);
 
@@ -34,6 +35,7 @@ class FactCollector {
 
   ports::Hypervisor& hypervisor_;
   ports::HostWake& wake_;
+  Surveyor& surveyor_;
   std::function<Knowledge()> known_;
   std::list<Look> looks_;
 };

@@ -1,5 +1,6 @@
 // The host actor's side of the agent and of libvirt.
 #include "actors/base/json_text.h"
+#include "actors/base/text.h"
 #include "actors/host/host_actor.h"
 #include "actors/messages/effect.h"
 

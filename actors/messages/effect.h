@@ -144,6 +144,20 @@ struct PlanRepair {
   }
 };
 
+/// Asks for a plan that gives VMs that are shut off to other hosts.
+struct PlanMove {
+  static constexpr auto kKind = "plan_move"sv;
+  static constexpr bool kConsequences = false;
+  RepairQuestion question;
+  static void fields(auto& archive, auto& self) { archive("question", self.question); }
+};
+
+/// Asks the host's agent for all that the VM needs to start there.
+struct CheckStart : OfDomain {
+  static constexpr auto kKind = "check_start"sv;
+  static constexpr bool kConsequences = false;
+};
+
 /// Reads the VM's definition on the source, and saves it in Redis: before the migration, and again
 /// before a lost VM is restarted. Before the migration, also moves the VM's snapshots to Redis.
 struct SaveDefinition : OfMove {
@@ -305,21 +319,22 @@ struct SendAlert {
 
 namespace actors {
 
-using Effect =
-    std::variant<effect::ReadInfo, effect::Connect, effect::Disconnect, effect::ReadStatus,
-                 effect::Search, effect::Inspection, effect::ReadPower, effect::SaveDefinition,
-                 effect::UpdateMigration, effect::DropDefinition, effect::Migrate,
-                 effect::ResumePostcopy, effect::Act, effect::RestartVm, effect::Create,
-                 effect::SaveRecord, effect::SaveInhibitor, effect::SendCommand, effect::Probe,
-                 effect::WakeHost, effect::SendAlert, effect::RestoreSnapshots, effect::ReadCloud,
-                 effect::Cordon, effect::CheckRepair, effect::RepairCall, effect::SaveRepair,
-                 effect::ReadProgress, effect::SaveReboot, effect::Ping, effect::PowerOff,
-                 effect::PlanRepair, effect::PingWitness, effect::IdentifyBmc>;
+using Effect = std::variant<
+    effect::ReadInfo, effect::Connect, effect::Disconnect, effect::ReadStatus, effect::Search,
+    effect::Inspection, effect::ReadPower, effect::SaveDefinition, effect::UpdateMigration,
+    effect::DropDefinition, effect::Migrate, effect::ResumePostcopy, effect::Act, effect::RestartVm,
+    effect::Create, effect::SaveRecord, effect::SaveInhibitor, effect::SendCommand, effect::Probe,
+    effect::WakeHost, effect::SendAlert, effect::RestoreSnapshots, effect::ReadCloud,
+    effect::Cordon, effect::CheckRepair, effect::RepairCall, effect::SaveRepair,
+    effect::ReadProgress, effect::SaveReboot, effect::Ping, effect::PowerOff, effect::PlanRepair,
+    effect::PingWitness, effect::IdentifyBmc, effect::PlanMove, effect::CheckStart>;
 
 /// The result of a turn.
 struct Turn {
   std::vector<Change> changes;
   std::vector<Effect> effects;
+  /// The starts of libvirt clients that have failed, each with the cause for people.
+  std::map<VmId, std::string> failed_starts{};
   void ask(Effect effect) { effects.push_back(std::move(effect)); }
 };
 

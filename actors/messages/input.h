@@ -408,6 +408,24 @@ struct RepairPlanned {
   }
 };
 
+/// The result of effect::PlanMove.
+struct MovePlanned {
+  static constexpr auto kKind = "move_planned"sv;
+  RepairPlan plan{};
+  static void fields(auto& archive, auto& self) { archive("plan", self.plan); }
+};
+
+/// The result of effect::CheckStart.
+struct StartChecked {
+  static constexpr auto kKind = "start_checked"sv;
+  HostId host;
+  VmId vm;
+  std::vector<ports::ResourceStatus> resources{};
+  static void fields(auto& archive, auto& self) {
+    archive("host", self.host)("vm", self.vm)("resources", self.resources);
+  }
+};
+
 struct CloudRead {
   static constexpr auto kKind = "cloud_read"sv;
   std::vector<ports::CloudHost> changed{};  ///< since the last reading
@@ -529,18 +547,20 @@ constexpr auto names(Errc) {
 
 namespace actors {
 
-using Input = std::variant<
-    input::Stats, input::Deleted, input::InfoRead, input::AgentReply, input::Connected,
-    input::Disconnected, input::DomainEvent, input::Counted, input::StatusRead, input::Searched,
-    input::Inspected, input::DefinitionDone, input::MigrateDone, input::ResumeDone, input::ActDone,
-    input::CommandSent, input::WakeDone, input::PowerDone, input::WakeTestAsked,
-    input::MaintenanceAsked, input::HostWanted, input::HostReleased, input::InhibitAsked,
-    input::InhibitEnded, input::MoveAsked, input::CreateAsked, input::StartAsked, input::StopAsked,
-    input::AlertDone, input::Leading, input::NotLeading, input::NewSettings, input::SettingsChecked,
-    input::Ticked, input::SnapshotsSaved, input::SnapshotsRestored, input::ClockSet,
-    input::Calibrated, input::RepairAsked, input::RepairCallDone, input::CloudRead,
-    input::CordonDone, input::StandbyChanged, input::ProgressRead, input::CancelAsked,
-    input::HostJoined, input::SamplesUnread, input::RebootAsked, input::Pinged,
-    input::PowerOffFailed, input::RepairPlanned, input::WitnessAnswered, input::BmcIdentified>;
+using Input =
+    std::variant<input::Stats, input::Deleted, input::InfoRead, input::AgentReply, input::Connected,
+                 input::Disconnected, input::DomainEvent, input::Counted, input::StatusRead,
+                 input::Searched, input::Inspected, input::DefinitionDone, input::MigrateDone,
+                 input::ResumeDone, input::ActDone, input::CommandSent, input::WakeDone,
+                 input::PowerDone, input::WakeTestAsked, input::MaintenanceAsked, input::HostWanted,
+                 input::HostReleased, input::InhibitAsked, input::InhibitEnded, input::MoveAsked,
+                 input::CreateAsked, input::StartAsked, input::StopAsked, input::AlertDone,
+                 input::Leading, input::NotLeading, input::NewSettings, input::SettingsChecked,
+                 input::Ticked, input::SnapshotsSaved, input::SnapshotsRestored, input::ClockSet,
+                 input::Calibrated, input::RepairAsked, input::RepairCallDone, input::CloudRead,
+                 input::CordonDone, input::StandbyChanged, input::ProgressRead, input::CancelAsked,
+                 input::HostJoined, input::SamplesUnread, input::RebootAsked, input::Pinged,
+                 input::PowerOffFailed, input::RepairPlanned, input::WitnessAnswered,
+                 input::BmcIdentified, input::MovePlanned, input::StartChecked>;
 
 }  // namespace actors

@@ -20,13 +20,26 @@ struct RepairOptions {
   }
 };
 
+/// Why nemuri has asked by itself.
+enum class RepairCause {
+  failover,     ///< the host is dead, and `host.on_failure` applies
+  maintenance,  ///< the host must give up its VMs that are shut off
+  start         ///< the VM cannot start on its own host
+};
+constexpr auto names(RepairCause) {
+  return std::array{"failover"sv, "maintenance"sv, "start"sv};
+}
+
 /// What the operator has asked about.
 struct RepairQuestion {
   std::optional<HostId> host{};  ///< none: the question is about `vm`
   VmId vm{};
   RepairOptions options{};
+  std::optional<RepairCause> cause{};  ///< none: an operator has asked
+  /// True if nothing is broken, and the plan only moves VMs that are shut off.
+  bool is_move() const { return cause && cause != RepairCause::failover; }
   static void fields(auto& archive, auto& self) {
-    archive("host", self.host)("vm", self.vm)("options", self.options);
+    archive("host", self.host)("vm", self.vm)("options", self.options)("cause", self.cause);
   }
 };
 
@@ -39,11 +52,17 @@ enum class RepairAction {
   define,
   create,  ///< defines and starts
   start,
-  autostart  ///< sets libvirt's flag
+  autostart,       ///< sets libvirt's flag
+  check_target,    ///< compares the disks and networks of both hosts
+  copy_files,      ///< the UEFI variables and the TPM state
+  move_snapshots,  ///< their metadata, and that of checkpoints
+  wipe_files       ///< deletes those files that the VM has left behind
 };
 constexpr auto names(RepairAction) {
-  return std::array{"resume"sv, "destroy"sv, "discard"sv, "undefine"sv, "persist"sv,
-                    "define"sv, "create"sv,  "start"sv,   "autostart"sv};
+  return std::array{"resume"sv,    "destroy"sv,      "discard"sv,    "undefine"sv,
+                    "persist"sv,   "define"sv,       "create"sv,     "start"sv,
+                    "autostart"sv, "check_target"sv, "copy_files"sv, "move_snapshots"sv,
+                    "wipe_files"sv};
 }
 
 /// The VM's domain on one host.
@@ -67,6 +86,11 @@ struct RepairStep {
   }
   bool defines() const { return action >= RepairAction::persist && action <= RepairAction::create; }
   bool boots() const { return action == RepairAction::create || action == RepairAction::start; }
+  /// True if the step comes when the VM may run again, and does no harm then.
+  bool follows_boot() const {
+    return action == RepairAction::autostart ||
+           (action == RepairAction::move_snapshots && from.text.empty());
+  }
   static void fields(auto& archive, auto& self) {
     archive("action", self.action)("host", self.host)("from", self.from)("text", self.text);
   }

@@ -98,9 +98,11 @@ struct Progressed {
 struct Cancel {
   std::string why;  ///< for people
 };
+/// An operator ends the VM at once, wherever it is.
+struct SwitchOff {};
 using MigrationEvent =
-    std::variant<Cancel, Progressed, Begin, DefinitionSaved, CallEnded, ResumeAsked, ResumeEnded,
-                 CloseSent, CloseAnswered, Destroyed, ActFailed, EventReceived, Polled, Searched,
-                 StartedElsewhere, Counted, EndDisconnected, reactor::Tick>;
+    std::variant<Cancel, SwitchOff, Progressed, Begin, DefinitionSaved, CallEnded, ResumeAsked,
+                 ResumeEnded, CloseSent, CloseAnswered, Destroyed, ActFailed, EventReceived, Polled,
+                 Searched, StartedElsewhere, Counted, EndDisconnected, reactor::Tick>;
 
 }  // namespace actors

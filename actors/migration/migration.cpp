@@ -46,6 +46,7 @@ MigrationOutcome Migration::on(Instant now, const MigrationSettings& settings,
 void Migration::reconcile(Context& context) {
   conclude(context);
   std::visit([&](auto& current) { step(current, context); }, phase_);
+  if (kill_at_ && context.now >= *kill_at_ && !over() && !is<phase::Preparing>()) kill(context);
   if (context.get<reactor::Tick>() && !over() && unclear_since_ && context.now >= poll_at_)
     poll(context);
 }
@@ -132,6 +133,23 @@ void Migration::record(const Cancel& event, Context& context) {
   aborted_ = true;
   cause_ = event.why;
   if (!is<phase::Preparing>()) context.ask(MigrationEffect::abort);
+}
+
+// Before the copy begins, the migration is only called off. Its end then stops the VM.
+void Migration::record(const SwitchOff& /*event*/, Context& context) {
+  kill_at_ = context.now;
+  evidence_.intervention = true;
+  if (is<phase::Preparing>()) record(Cancel{"its VM was told to stop"}, context);
+}
+
+// Before the switch, libvirt itself removes the target's copy when the source's has ended. The
+// switch may come at any moment, so this is repeated until the migration is over.
+void Migration::kill(Context& context) {
+  constexpr Duration kKillAgain{2'000};
+  kill_at_ = context.now + kKillAgain;
+  if (evidence_.switched() || broken()) context.ask(MigrationEffect::kill_at_target);
+  context.ask(MigrationEffect::kill_at_source);
+  poll_soon(context);
 }
 
 // Always asks both hosts, so that no decision mixes old and new states.

@@ -52,6 +52,10 @@ enum class MigrationEffect {
   save_third_host,   ///< tells the next controller that a third host has run the VM
   destroy_at_source,
   destroy_at_target,
+  kill_at_source,
+  kill_at_target,
+  undefine_at_source,
+  undefine_at_target,
   start_at_source,
   switch_over,
   suspend_source,
@@ -99,6 +103,8 @@ class Migration {
   const Convergence* precopy() const;
   /// True while a Cancel would stop the migration, and leave the VM where it is.
   bool may_cancel() const;
+  /// True if an operator has ended the VM. It may still run when the migration is over.
+  bool switches_off() const { return kill_at_.has_value(); }
   /// A guess. If the end is not in sight, the migration will take as long again as it has so far.
   Duration time_left(reactor::Instant now) const;
   /// True if the VM, or its remains, may stay on two hosts until somebody repairs this.
@@ -126,7 +132,8 @@ class Migration {
     archive("unclear_since", self.unclear_since_)("poll_at", self.poll_at_);
     archive("suspected", self.suspected_)("source_rests", self.source_rests_);
     archive("remains_since", self.remains_since_)("destroying", self.destroying_);
-    archive("reported", self.reported_)("reason", self.reason_);
+    archive("reported", self.reported_)("reason", self.reason_)("kill_at", self.kill_at_);
+    archive("ended_at", self.ended_at_)("undefining", self.undefining_);
   }
 
  private:
@@ -176,8 +183,11 @@ class Migration {
   void record(const Counted& event, Context&) { stats_ = event.stats; }
   void record(const EndDisconnected& event, Context& context);
   void record(const Cancel& event, Context& context);
+  void record(const SwitchOff& event, Context& context);
   void record(const auto&, Context&) {}  // the answers that only one phase waits for
   void reconcile(Context& context);
+  void kill(Context& context);
+  void end_by_operator(Context& context);
   void poll(Context& context);
   bool is_paused_by_owner() const;
   void poll_soon(const Context& context);
@@ -239,6 +249,9 @@ class Migration {
 
   std::optional<reactor::Instant> remains_since_;  ///< somebody stopped the VM, but a part is left
   bool destroying_ = false;  ///< we asked to destroy this part, and will not ask again
+  std::optional<reactor::Instant> kill_at_;   ///< the next attempt; none: the VM is to go on
+  std::optional<reactor::Instant> ended_at_;  ///< since then, it has run nowhere after a SwitchOff
+  bool undefining_ = false;                   ///< we asked to remove its second definition
 
   // The last line of the tail. These only prevent repeated lines.
   Phase reported_ = Phase::preparing;

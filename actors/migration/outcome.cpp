@@ -116,6 +116,7 @@ void Migration::found_lost(Context& context) {
   if (lost_on_target) evidence_.record_stop(End::target, there.shutoff, false);
   if (runs_in_part(target()) && evidence_.source.shutoff == ports::ShutoffReason::destroyed)
     evidence_.stop = {End::source, ports::ShutoffReason::destroyed};
+  if (switches_off()) return end_by_operator(context);
   if (!evidence_.stop && !searched(context)) return;
   if (!evidence_.stop && evidence_.ended_on_target())
     evidence_.record_stop(End::target, there.shutoff, false);
@@ -132,6 +133,26 @@ void Migration::found_lost(Context& context) {
   enter(phase::Restarting{{}, context.now + context.settings.resume_timeout},
         {.code = Code::lost_restarting, .detail = cause_}, context);
   context.polled = true;
+}
+
+// After the switch, both hosts keep a definition, and then the VM could not start again. The host
+// on which it ran last has its newest UEFI variables and TPM state, so that definition stays.
+// Before the switch, the target may have an empty copy until our call has ended.
+void Migration::end_by_operator(Context& context) {
+  constexpr Duration kCleanUpTakes{10'000};
+  const bool is_on_target = target() == DomainState::shut_off &&
+                            (evidence_.target.ran || source() == DomainState::absent);
+  const End last = is_on_target ? End::target : End::source;
+  evidence_.stop = {last, ports::ShutoffReason::destroyed};
+  const bool is_defined_twice = evidence_.switched() && source() == DomainState::shut_off &&
+                                target() == DomainState::shut_off;
+  if (is_defined_twice && !std::exchange(undefining_, true))
+    context.ask(is_on_target ? MigrationEffect::undefine_at_source
+                             : MigrationEffect::undefine_at_target);
+  if (!ended_at_) ended_at_ = context.now;
+  const bool is_clean = !is_defined_twice && call_ != Call::running && is_gone(target());
+  if (!is_clean && context.now - *ended_at_ < kCleanUpTakes) return poll_soon(context);
+  stopped(host(last), ports::ShutoffReason::destroyed, context);
 }
 
 std::optional<std::string> Migration::why_not_restart() const {

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "actors/base/json_text.h"
 #include "actors/base/text.h"
 #include "actors/settings.h"
 
@@ -198,11 +199,6 @@ bool concerns_one_file(const ResourceStatus& there) {
           there.condition == Condition::timeout);
 }
 
-bool is_broken(Condition condition) {
-  return condition == Condition::missing || condition == Condition::unavailable ||
-         condition == Condition::timeout;
-}
-
 // If the resource is broken on the source, too, that says nothing against the target.
 std::optional<Finding> on_target(const Move& move, const ResourceStatus& here) {
   if (!move.source.probe || !move.target.probe) return std::nullopt;
@@ -213,7 +209,56 @@ std::optional<Finding> on_target(const Move& move, const ResourceStatus& here) {
   return finding;
 }
 
+// Returns the lost mount on which the resource may be. A volume's id does not tell its path.
+std::optional<std::string> lost_mount_of(const HostSide& host, const ResourceStatus& status) {
+  const bool is_on_mount = !status.backend.empty() && status.condition == Condition::ok;
+  if (is_on_mount || !host.info || !host.info->facts || !host.info->facts->lost_mounts)
+    return std::nullopt;
+  const Resource& resource = status.resource;
+  const bool is_missing_volume = resource.kind == ResourceKind::volume && status.backend.empty() &&
+                                 is_broken(status.condition);
+  for (const auto& [mount, cause] : *host.info->facts->lost_mounts)
+    if (is_missing_volume || (is_storage(resource.kind) && resource.id.starts_with(mount + '/')))
+      return mount;
+  return std::nullopt;
+}
+
 }  // namespace
+
+std::optional<Finding> examine_start(const HostSide& host, const ResourceStatus& status) {
+  if (const auto mount = lost_mount_of(host, status)) {
+    Finding out = describe(kNotMounted, status, host.host);
+    out.backend = *mount;
+    return out;
+  }
+  if (!is_broken(status.condition) && status.condition != Condition::read_only) return std::nullopt;
+  Finding out = describe(problem_of(status), status, host.host);
+  const Resource& resource = status.resource;
+  const bool lacks_pool =
+      resource.kind == ResourceKind::volume && status.condition == Condition::unavailable;
+  if (is_backend(resource.kind) || lacks_pool) out.backend = resource.id;
+  return out;
+}
+
+// A disk that the VM only reads may be a copy.
+std::optional<Finding> examine_handover(const ResourceStatus* at_home, const HostId& target,
+                                        const ResourceStatus& there) {
+  const Resource& disk = there.resource;
+  if (!is_storage(disk.kind) || !disk.writable || disk.shareable) return std::nullopt;
+  if (is_local(there.condition)) return describe(kNotMounted, there, target);
+  const bool are_known = at_home && !at_home->identity.empty() && !there.identity.empty();
+  if (!are_known || is_same(*at_home, there)) return std::nullopt;
+  return describe({kOtherData.what, "give both hosts the same storage"}, there, target);
+}
+
+std::vector<ports::Probe> probes_for(const std::set<Resource>& resources) {
+  std::vector<ports::Probe> out(1);
+  for (const Resource& resource : resources) {
+    if (json_text(out.back()).size() > ports::kMaxProbeBytes / 2) out.emplace_back();
+    out.back().resources.push_back(resource);
+  }
+  return out;
+}
 
 std::optional<Finding> examine(const Move& move, const ResourceStatus& at_source) {
   if (!keeps_vm(move, at_source)) {

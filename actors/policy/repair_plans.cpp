@@ -6,6 +6,7 @@
 #include "actors/base/json.h"
 #include "actors/base/text.h"
 #include "actors/policy/cluster_view.h"
+#include "actors/pool/inhibited.h"
 #include "actors/pool/start_checks.h"
 
 namespace actors::repair {
@@ -17,11 +18,40 @@ bool is_dead(const Pool& pool, const HostId& host, const std::optional<HostId>& 
   return host == dead || (found != pool.hosts.end() && found->second.actor.record().is_dead());
 }
 
-DefinitionSummary summary_of(const KeptDefinition& definition) {
-  DefinitionSummary out = definition.summary;
-  if (out.tie.empty() && definition.unmovable)
-    out.tie = "is bound to that host: " + *definition.unmovable;
-  return out;
+// A host's own definition is newer than the kept one. Null: nemuri has none.
+const KeptDefinition* newest_of(const Definitions& kept, const Case& one) {
+  return one.definitions.empty() ? kept.find(one.vm) : &one.definitions.rbegin()->second;
+}
+
+bool is_shared_by_hosts(const Survey& survey, const std::string& file) {
+  return std::ranges::any_of(survey, [&](const auto& host) {
+    const auto status = host.second.find(as_resource(file));
+    return status != host.second.end() && is_shared_file(status->second);
+  });
+}
+
+// A state file on shared storage needs no copy. It is like a disk, which each host must have.
+DefinitionSummary with_shared_state(DefinitionSummary definition, const Survey& survey) {
+  for (std::vector<std::string>* files : {&definition.state_files, &definition.foreign_files})
+    for (const std::string& file : std::exchange(*files, {}))
+      if (is_shared_by_hosts(survey, file))
+        definition.resources.push_back(as_resource(file));
+      else
+        files->push_back(file);
+  return definition;
+}
+
+// Without an operator, nemuri moves only a VM about which it has no doubt.
+bool may_move_unasked(const Pool& pool, const Case& one, bool for_start) {
+  const VmFacts& facts = one.facts;
+  if (facts.copies.size() != 1 || facts.interrupted || facts.kept_from_dead) return false;
+  const Copy& copy = facts.copies.front();
+  if (copy.state != DomainState::shut_off || copy.old || !copy.definition) return false;
+  if (keeps_definition(pool, one.vm, copy.host, for_start)) return false;
+  Vm vm;
+  vm.name = copy.definition->needs.name;
+  vm.requirements = copy.definition->needs;
+  return !is_excluded(pool.settings, one.vm, vm);
 }
 
 class Assessor {
@@ -30,6 +60,7 @@ class Assessor {
       : pool_(known.pool),
         definitions_(known.definitions),
         findings_(findings),
+        wall_(known.wall),
         dead_(findings.life.life == Liveness::dead ? findings.question.host : std::nullopt),
         cluster_(known.now, pool_) {
     const std::optional<HostId>& id = findings.question.host;
@@ -40,6 +71,7 @@ class Assessor {
   }
 
   void judge(Case& one) {
+    check_hosts(one);
     if (const KeptDefinition* kept = definitions_.find(one.vm)) add_kept(one, *kept);
     add_unasked(one);
     for (Copy& copy : one.facts.copies)
@@ -50,12 +82,56 @@ class Assessor {
     vm.name = vm_word(name_of(one), one.vm);
     vm.work = work_on(pool_, one.vm, dead_);
     vm.leaving = was_left_behind(one.vm) ? std::nullopt : leaving_;
+    vm.is_failover = findings_.question.cause == RepairCause::failover;
+    const bool for_start = findings_.question.cause == RepairCause::start;
+    if (for_start && vm.copies.size() == 1) {
+      vm.leaving = vm.copies.front().host;
+      if (vm.work == Work::starts) vm.work = Work::none;  // that start has asked
+    }
     vm.room = room_for(one);
+    if (!vm.room) vm.why_no_room = first_lack(vm.leaving);
+    if (findings_.question.is_move() && !may_move_unasked(pool_, one, for_start)) return;
     one.verdict = repair::judge(vm, findings_.question.options);
     reserve(one);
   }
 
  private:
+  void check_hosts(const Case& one) {
+    suitability_ = {};
+    if (const KeptDefinition* newest = newest_of(definitions_, one))
+      suitability_ = {pool_, findings_.survey,
+                      with_shared_state(newest->summary, findings_.survey).resources, newest->host};
+  }
+
+  DefinitionSummary summary_of(const KeptDefinition& definition) const {
+    DefinitionSummary out = with_shared_state(definition.summary, findings_.survey);
+    if (out.tie.empty() && definition.unmovable)
+      out.tie = "is bound to that host: " + *definition.unmovable;
+    if (const auto& disk = suitability_.local_disk(); out.tie.empty() && disk)
+      out.tie = "is bound to that host: it has the local disk " + in_quotes(*disk);
+    return out;
+  }
+
+  std::string first_lack(const std::optional<HostId>& but) const {
+    for (const Host* host : pool_.in_order())
+      if (const auto lack = suitability_.lack_on(host->name());
+          lack && host->name() != but && !suitability_.is_possible(host->name()))
+        return *lack;
+    return {};
+  }
+
+  // An older QEMU comes with an older libvirt and swtpm. They may drop a part of the definition, or
+  // reject the TPM's state. And a start gains nothing from a host that lacks the same as its own.
+  bool may_get(const Case& one, const Host& host) const {
+    if (host.name() == one.facts.leaving) return false;
+    if (!findings_.question.is_move()) return true;
+    const auto home = pool_.hosts.find(one.facts.leaving.value_or(HostId{}));
+    if (home != pool_.hosts.end() && has_older_qemu(host, home->second)) return false;
+    const bool is_start = findings_.question.cause == RepairCause::start;
+    return suitability_.is_as_good_as_home(host.name()).value_or(true) &&
+           !(is_start && suitability_.is_lacking_everywhere());
+  }
+
   std::string name_of(const Case& one) const {
     if (!one.definitions.empty()) return one.definitions.begin()->second.name;
     const auto& copies = pool_.inventory.at(one.vm).copies;
@@ -73,6 +149,8 @@ class Assessor {
     one.definitions[{}] = kept;
     vm.kept = summary_of(kept);
     vm.kept_from = kept.host;
+    if (kept.has_state_copy()) vm.state_age = std::max(wall_ - kept.state->read_at, Duration{});
+    vm.kept_snapshots = !kept.snapshots.empty();
     if (!pool_.hosts.contains(kept.host)) vm.unlisted = kept.host;
     vm.kept_from_dead = vm.unlisted || (is_dead(pool_, kept.host, dead_) && !kept.gone_at);
     vm.interrupted = vm.kept_from_dead && kept.runs;
@@ -90,17 +168,23 @@ class Assessor {
         one.facts.silent = id;
       } else if (copy.is_shut_off() && std::ranges::count(one.facts.copies, id, &Copy::host) == 0) {
         one.facts.copies.push_back({id});
-        if (one.facts.kept_from == id) one.definitions[id] = one.definitions.at({});
+        if (one.facts.kept_from != id) continue;
+        const KeptDefinition& kept = one.definitions[id] = one.definitions.at({});
+        one.facts.copies.back().has_snapshots = kept.has_snapshots || kept.has_checkpoints;
       }
     }
   }
 
-  // The VMs of a dead host need not wait for a host that boots, or fails to. The repair itself may
-  // have woken that host, before it checks its plan.
+  // The VMs of a dead host need not wait for a host that boots, or fails to, and neither does a VM
+  // that stays shut off. The repair itself may have woken that host, before it checks its plan.
   bool went_down_without(const Case& one, const Host& host, const actors::Copy& copy) const {
     const auto& info = host.actor.info();
     const bool is_of_dead_host = dead_ || one.facts.kept_from_dead;
-    return is_of_dead_host && is_gone(copy.state) && info && info->state == ports::AgentState::down;
+    const auto& copies = one.facts.copies;
+    const bool stays_off = !one.facts.interrupted && copies.size() == 1 &&
+                           copies.front().state == DomainState::shut_off;
+    return (is_of_dead_host || stays_off) && is_gone(copy.state) && info &&
+           info->state == ports::AgentState::down;
   }
 
   static bool can_wake(const Host& host) {
@@ -147,12 +231,15 @@ class Assessor {
   std::optional<HostId> room_for(const Case& one) {
     if (findings_.rooms.contains(one.vm)) return findings_.rooms.at(one.vm);
     const HostView* last = view_of(one.facts.kept_from);
-    if (last && last->usable) return one.facts.kept_from;
+    if (last && last->usable && one.facts.kept_from != one.facts.leaving)
+      return one.facts.kept_from;
     const auto* needs = needs_of(one);
     if (!needs) return std::nullopt;
     const auto is_off = [](const Copy& copy) { return is_gone(copy.state); };
-    const bool stays_off = !one.facts.interrupted && std::ranges::all_of(one.facts.copies, is_off);
-    const HostView* best = stays_off ? awake_host_for(*needs) : nullptr;
+    const bool stays_off = !one.facts.interrupted &&
+                           std::ranges::all_of(one.facts.copies, is_off) &&
+                           findings_.question.cause != RepairCause::start;
+    const HostView* best = stays_off ? awake_host_for(one, *needs) : nullptr;
     if (!best) best = host_to_boot_on(one, *needs);
     return best ? std::optional{best->host->name()} : std::nullopt;
   }
@@ -163,17 +250,18 @@ class Assessor {
     const HostView* last = view_of(one.facts.kept_from);
     const std::string_view kind = cpu_kind_of(last ? last->host->info() : nullptr);
     const auto can_run = [&](const HostView& to) {
-      return !lacks_its_cpu(*to.host, one.vm, needs);
+      return may_get(one, *to.host) && !lacks_its_cpu(*to.host, one.vm, needs);
     };
     const auto is_alike = [&](const HostView& to) { return cpu_kind_of(to.host->info()) == kind; };
-    const HostView* best = cluster_.place(needs, can_run);
+    const HostView* best = suitability_.place(cluster_, needs, can_run);
     if (!best && needs.binding) {
       needs.binding->share_cores();
-      best = cluster_.place(needs, can_run);
+      best = suitability_.place(cluster_, needs, can_run);
     }
     if (!best || is_alike(*best)) return best;
     const HostView* alike = cluster_.place(needs, [&](const HostView& to) {
-      return is_alike(to) && (to.awake || !best->awake) && can_run(to);
+      return is_alike(to) && (to.awake || !best->awake) && can_run(to) &&
+             suitability_.is_likely(to.host->name());
     });
     return alike ? alike : best;
   }
@@ -188,9 +276,10 @@ class Assessor {
   }
 
   // A definition needs no free memory, and is not worth a wake.
-  const HostView* awake_host_for(const ports::VmRequirements& vm) {
+  const HostView* awake_host_for(const Case& one, const ports::VmRequirements& vm) {
     for (const HostView& view : cluster_.hosts())
-      if (view.awake && view.usable && fits_empty_host(*view.host, vm) &&
+      if (view.awake && view.usable && may_get(one, *view.host) &&
+          suitability_.is_likely(view.host->name()) && fits_empty_host(*view.host, vm) &&
           !why_not({pool_, *view.host, vm.vm, {}, Asker::planner, nullptr, &vm}))
         return &view;
     return nullptr;
@@ -212,7 +301,9 @@ class Assessor {
   const Pool& pool_;
   const Definitions& definitions_;
   const Findings& findings_;
+  const Duration wall_;
   std::optional<HostId> dead_, leaving_;
+  Suitability suitability_;  ///< for the VM that is being judged
   ClusterView cluster_;
 };
 
@@ -231,6 +322,7 @@ HostFacts host_facts(const Knowledge& known, const HostId& id, std::optional<por
           .sleeps =
               gave_suspend_notice && (state == HostState::asleep || state == HostState::suspending),
           .wakes = state == HostState::waking,
+          .keeps_vms_in_maintenance = host.actor.in_maintenance() && !host.copies->all.empty(),
           .known_dead = host.actor.record().is_dead(),
           .powers_off = host.actor.profile().powers_off(),
           .power = power,
@@ -265,7 +357,9 @@ VmRepair repair_of(const Case& one) {
     const bool inherits =
         step.action == RepairAction::persist &&
         std::ranges::any_of(one.definitions, [](auto& it) { return it.second.autostart; });
-    if (used.autostart || inherits) out.steps.push_back({RepairAction::autostart, step.host});
+    if (!used.autostart && !inherits) continue;
+    const auto last = std::ranges::find_if(out.steps, &RepairStep::follows_boot);
+    out.steps.insert(last, {RepairAction::autostart, step.host});
   }
   for (RepairStep& step : out.steps)
     step.text = to_text(step, one.facts);
@@ -315,7 +409,7 @@ std::optional<HostId> host_to_read(const Knowledge& known, const RepairQuestion&
 }
 
 void open_cases(const Knowledge& known, std::optional<ports::Power> power, Findings& findings) {
-  const auto& [asked_host, vm, options] = findings.question;
+  const auto& [asked_host, vm, options, cause] = findings.question;
   const std::optional<HostId> host = host_to_read(known, findings.question);
   if (!host) return findings.cases.push_back({vm});
   const HostFacts facts = host_facts(known, *host, power, findings.as_if_off);
@@ -329,9 +423,26 @@ void open_cases(const Knowledge& known, std::optional<ports::Power> power, Findi
   findings.life = judge(facts, is_settled ? RepairOptions{.host_is_off = true} : options);
   const Liveness life = findings.life.life;
   findings.declares_dead = life == Liveness::dead && !facts.known_dead;
+  if (findings.question.is_move() && life != Liveness::answers) {
+    findings.declares_dead = false;
+    return;
+  }
   if (life != Liveness::dead && life != Liveness::answers) return;
   for (const VmId& id : vms_of(known, *host, life))
     findings.cases.push_back({id});
+}
+
+std::vector<ports::Resource> resources_to_survey(const Knowledge& known, const Findings& findings) {
+  std::vector<ports::Resource> out;
+  for (const Case& one : findings.cases) {
+    const KeptDefinition* newest = newest_of(known.definitions, one);
+    if (!newest || std::ranges::any_of(one.facts.copies, ports::runs_here, &Copy::state)) continue;
+    const DefinitionSummary& definition = newest->summary;
+    out.append_range(definition.resources);
+    for (const auto* files : {&definition.state_files, &definition.foreign_files})
+      std::ranges::transform(*files, std::back_inserter(out), as_resource);
+  }
+  return out;
 }
 
 // A host is not declared dead while another host may hide one of its VMs.

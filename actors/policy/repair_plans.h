@@ -2,7 +2,7 @@
 // chooses hosts for VMs that need one, and lets actors/repair/judge.h decide. Pure.
 #pragma once
 
-#include "actors/pool/pool.h"
+#include "actors/policy/suitability.h"
 #include "actors/repair/judge.h"
 
 namespace actors::repair {
@@ -24,12 +24,14 @@ struct Findings {
   HostVerdict life{};              ///< only for a question about a host
   bool declares_dead = false;
   std::vector<Case> cases{};
+  Survey survey{};  ///< of resources_to_survey()
 };
 
 struct Knowledge {
   reactor::Instant now;
   const Pool& pool;
   const Definitions& definitions;
+  Duration wall{};  ///< since 1970
 };
 
 /// The host whose power the answer depends on: the one in the question, or the VM's dead host.
@@ -37,6 +39,8 @@ std::optional<HostId> host_to_read(const Knowledge& known, const RepairQuestion&
 /// Judges that host, if there is one, and adds an empty case for each VM to ask for.
 /// `power`: what that host's BMC says.
 void open_cases(const Knowledge& known, std::optional<ports::Power> power, Findings& findings);
+/// What the VMs that may get another host need from it. Call this when the hosts have answered.
+std::vector<ports::Resource> resources_to_survey(const Knowledge& known, const Findings& findings);
 /// Judges each case, when it has the answers of the hosts.
 RepairPlan plan_for(const Knowledge& known, Findings& findings);
 /// True if both plans do the same to the same copies.

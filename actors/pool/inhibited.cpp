@@ -44,6 +44,14 @@ const Inhibitor* keeps_in_place(const Pool& pool, const VmId& vm, Motive motive)
   return out;
 }
 
+const Inhibitor* keeps_definition(const Pool& pool, const VmId& vm, const HostId& host,
+                                  bool for_start) {
+  const auto forbids = [for_start](const Inhibitor& one) {
+    return one.what == Inhibit::all && !(for_start && one.holder == Holder::call);
+  };
+  return strongest(pool.inhibitors.of(vm), forbids, strongest(pool.inhibitors.of(host), forbids));
+}
+
 const Inhibitor* keeps_out(const Pool& pool, const Host& host) {
   return strongest(pool.inhibitors.of(host.name()),
                    [](const Inhibitor& one) { return one.what == Inhibit::all; });

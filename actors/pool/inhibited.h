@@ -10,6 +10,10 @@ HostId host_of(const Pool& pool, const Inhibitor& inhibitor);
 
 /// The strongest inhibitor that keeps this running VM from moving for this motive.
 const Inhibitor* keeps_in_place(const Pool& pool, const VmId& vm, Motive motive);
+/// The same for a VM that is shut off on this host. `for_start`: calls on the pool's socket do not
+/// count, because one of them may be that start.
+const Inhibitor* keeps_definition(const Pool& pool, const VmId& vm, const HostId& host,
+                                  bool for_start);
 /// An inhibitor that lets no VM move to the host.
 const Inhibitor* keeps_out(const Pool& pool, const Host& host);
 /// An inhibitor for which the host is woken. Skips those of VMs if VMs run there anyway.

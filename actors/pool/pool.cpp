@@ -177,6 +177,12 @@ const Migration* Pool::migration_of(const VmId& vm) const {
   return found == migrations.end() ? nullptr : &found->second;
 }
 
+const Host* Pool::host_of_start(const VmId& vm) const {
+  for (const auto& [id, host] : hosts)
+    if (host.starts.contains(vm)) return &host;
+  return nullptr;
+}
+
 bool Pool::is_migrating(const VmId& vm) const {
   const VmEntry& entry = inventory.at(vm);
   const auto restore = restores.find(vm);

@@ -160,6 +160,9 @@ struct Host {
   std::optional<reactor::Instant> filled_at;
   bool reserve = false;    ///< stays awake for the next busy VM
   bool in_repair = false;  ///< `nemuri recover` needs it awake
+  /// The VMs that are shut off here, and for which nemuri has sought a host in this maintenance.
+  std::set<VmId> offered;
+  reactor::Instant offer_at{};  ///< it does not ask for such a plan again before this time
   /// By the last plan, VMs should leave this host, but cannot for this reason.
   std::optional<Reason> stuck;
   reactor::Instant poll_at{};      ///< when to ask for the watched VMs again
@@ -202,6 +205,7 @@ struct Host {
     archive("metered", self.metered)("in_repair", self.in_repair)("memory_plan", self.memory_plan);
     archive("reserve_memory_at", self.reserve_memory_at)("swap", self.swap);
     archive("relieve_memory_at", self.relieve_memory_at)("monitor", self.monitor);
+    archive("offered", self.offered)("offer_at", self.offer_at);
   }
 };
 
@@ -362,8 +366,14 @@ struct Pool {
   /// `limits` say so.
   static std::int64_t needed_by(const Host& host);
   const Migration* migration_of(const VmId& vm) const;
+  /// The host on which the VM is about to start. Null: it has no Start. This reads all hosts.
+  const Host* host_of_start(const VmId& vm) const;
   /// True during any migration of the VM, and until nemuri has tried to restore its snapshots.
   bool is_migrating(const VmId& vm) const;
+  /// True if the VM is shut off, and nemuri is giving it to another host by itself.
+  bool is_handed_over(const VmId& vm) const {
+    return is_in_repair(vm) && repair->saved().plan.question.is_move();
+  }
   /// True if `repair` has steps left for the VM. nemuri then does nothing else with it.
   bool is_in_repair(const VmId& vm) const {
     return repair && std::ranges::count(repair->vms(), vm, &VmRepair::id) > 0;

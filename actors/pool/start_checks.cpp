@@ -6,6 +6,7 @@
 
 #include "actors/base/text.h"
 #include "actors/pool/blockers.h"
+#include "actors/pool/inhibited.h"
 
 namespace actors {
 
@@ -136,10 +137,16 @@ std::string why_hosts_forbid_start(const Pool& pool, const Host& host, const VmI
                                    const std::optional<HostId>& other) {
   if (host.limits.foreign_vms.contains(vm)) return to_text({ReasonCode::foreign_vm});
   if (pool.is_in_repair(vm)) return to_text({ReasonCode::in_repair});
-  if (host.actor.in_maintenance())
-    return "its host is in maintenance; `nemuri maintenance --end " + host.name().text +
-           "` ends that, and `nemuri recover " + host.name().text +
-           "` moves its VMs that are shut off";
+  if (host.actor.in_maintenance() && !host.actor.connected())
+    return fmt::format(
+        "its host is in maintenance, and does not answer; type `nemuri wake {0}`, and try again "
+        "when it is awake; if it is off for good, type `nemuri recover {0} --host-is-off`",
+        host.name().text);
+  if (host.actor.in_maintenance() && !moves_definitions(pool))
+    return fmt::format(
+        "its host is in maintenance; `nemuri maintenance --end {0}` ends that, and `nemuri recover "
+        "{0}` moves its VMs that are shut off",
+        host.name().text);
   if (host.starts.contains(vm) && host.starts.at(vm).phase() == StartPhase::late)
     return "libvirt has not answered the command to start it, and may still start it; nemuri "
            "waits two minutes; if libvirt hangs there, restart it";
@@ -191,6 +198,23 @@ std::string why_not_boot(const Pool& pool, const Host& host, const VmId& vm, Sta
   return *doubt + type_recover(pool.name_of_vm(vm), vm);
 }
 
+bool moves_definitions(const Pool& pool) {
+  return !pool.settings.dry_run && !pool.settings.manager && !pauses(pool);
+}
+
+// After a reboot, the host takes its VMs again.
+std::vector<VmId> definitions_to_move(const Pool& pool, const Host& host) {
+  std::vector<VmId> out;
+  const bool is_emptied = host.actor.in_maintenance() && !pool.reboot.holds(host.name());
+  if (!is_emptied || !host.actor.answers() || !moves_definitions(pool)) return out;
+  for (const VmId& vm : host.copies->all)
+    if (const VmEntry& entry = pool.inventory.at(vm);
+        entry.on(host.name()).is_shut_off() && !entry.runs() && !host.offered.contains(vm) &&
+        !keeps_definition(pool, vm, host.name(), false))
+      out.push_back(vm);
+  return out;
+}
+
 std::optional<HostId> may_run_on(const Pool& pool, const VmId& vm, StartKind kind) {
   return find_host(pool, vm, kind, unseen_hosts(pool));
 }
@@ -240,16 +264,22 @@ bool is_asked(const Pool& pool, const HostId& id, const VmId& vm) {
   return is_gone(pool.inventory.at(vm).on(id).state) && (comes || host.actor.connected());
 }
 
-std::string why_not_stop(const Pool& pool, const VmId& vm) {
+std::string why_not_stop(const Pool& pool, const VmId& vm, bool at_once) {
   if (pool.hosts.at(pool.vms.at(vm).actor.host()).limits.foreign_vms.contains(vm))
     return to_text({ReasonCode::foreign_vm});
   const HostId& here = pool.vms.at(vm).actor.host();
   if (const auto other = duplicate_on(pool.inventory.at(vm)))
     return "it runs on " + here.text + " and on " + other->text +
            type_recover(pool.name_of_vm(vm), vm);
-  if (pool.migration_of(vm) || ends_of(pool.inventory.at(vm)))
-    return "the VM migrates, or its migration broke; see nemuri explain " +
-           vm_word(pool.name_of_vm(vm), vm);
+  const Migration* own = pool.is_in_repair(vm) ? nullptr : pool.migration_of(vm);
+  const std::string word = vm_word(pool.name_of_vm(vm), vm);
+  if (own && !at_once)
+    return "the VM migrates, or its migration broke; see nemuri explain " + word +
+           "; `nemuri stop --now` ends the VM anyway";
+  if (!own && (pool.migration_of(vm) || ends_of(pool.inventory.at(vm))))
+    return "the VM migrates, or its migration broke; see nemuri explain " + word;
+  if (own && !own->may_cancel() && !pool.connected(own->plan().target))
+    return "it may run on " + own->plan().target.text + ", which does not answer";
   const auto host = pool.hosts.find(here);
   const bool answers = host != pool.hosts.end() && host->second.actor.connected();
   return answers ? "" : "its host " + here.text + " does not answer";

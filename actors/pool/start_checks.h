@@ -25,6 +25,11 @@ bool may_try_start(const Pool& pool, const Host& host, const VmId& vm);
 std::string why_not_boot(const Pool& pool, const Host& host, const VmId& vm,
                          StartKind kind = StartKind::start);
 
+/// True if nemuri may now give a VM that is shut off to another host, without an operator's word.
+bool moves_definitions(const Pool& pool);
+/// The VMs that are shut off on this host in maintenance, and that nemuri is still to move away.
+std::vector<VmId> definitions_to_move(const Pool& pool, const Host& host);
+
 /// A host on which the VM runs or may run, because the host has a part of it or does not answer.
 /// None: the VM can be started. A host in maintenance that does not answer is skipped, unless its
 /// agent's last report lists the VM. For `create`, the same applies to every host that has reported
@@ -40,8 +45,9 @@ std::string why_it_may_run(const Pool& pool, const VmId& vm, const HostId& on);
 /// True if we do not know yet whether the VM is on this host, but will soon know.
 bool is_asked(const Pool& pool, const HostId& id, const VmId& vm);
 
-/// Why this VM of the pool must not be stopped now. Empty: it may.
-std::string why_not_stop(const Pool& pool, const VmId& vm);
+/// Why this VM of the pool must not be stopped now. Empty: it may. `at_once`: without a shutdown of
+/// its guest, which is also possible during nemuri's own migration.
+std::string why_not_stop(const Pool& pool, const VmId& vm, bool at_once);
 /// Why the VM cannot be created: the pool may already have its name or UUID. Empty: it can.
 std::string why_not_create(const Pool& pool, const VmId& vm, const std::string& name);
 

@@ -31,16 +31,16 @@ struct PoolVm {
 /// What a call needs before it may change something.
 struct Claim {
   enum class Kind {
-    vm,        ///< the VM rests on a host that is awake
-    guest,     ///< the same, but the VM gets no grace afterwards
-    start,     ///< besides, it has room there, and runs nowhere
-    host,      ///< `host` stays awake; if that is empty, any host
-    all_hosts  ///< all that nemuri can wake
+    vm,       ///< the VM rests on a host that is awake
+    guest,    ///< the same, but the VM gets no grace afterwards
+    destroy,  ///< as `vm`, but a VM that migrates is ended instead of waited for
+    start,    ///< besides, it has room there, and runs nowhere
+    host      ///< `host` stays awake; if that is empty, any host
   };
   Kind kind = Kind::vm;
   VmId vm{};
   /// Set instead of `vm` if the call brings XML. If the pool lacks this VM, it gets a host.
-  std::optional<VmRequirements> definition{};
+  std::optional<DefinitionSummary> definition{};
   HostId host{};
   /// Paths of a new VM, each with a host that has it. No host: it is on the controller's machine.
   std::map<std::string, HostId> files{};
@@ -49,7 +49,7 @@ struct Claim {
 
 struct Grant {
   VmId vm{};
-  std::vector<HostId> hosts{};  ///< at least one
+  HostId host{};
 };
 
 class Broker {
@@ -65,6 +65,8 @@ class Broker {
 
   /// The hosts that take calls now. Those that are likely to stay awake come first.
   virtual std::vector<HostId> hosts() const = 0;
+  /// Also those that sleep or have failed.
+  virtual std::vector<HostId> all_hosts() const = 0;
   /// The URI of such a host. Errors: unreachable, with advice.
   virtual reactor::Result<std::string> uri_of(const HostId& host) const = 0;
 
@@ -75,6 +77,13 @@ class Broker {
   virtual std::vector<std::string> missing_mounts(const HostId& host) const = 0;
   /// The name of the storage pool or network that has this UUID on some host.
   virtual std::optional<std::string> object_name(const std::string& uuid) const = 0;
+  // These two go by the hosts' last reports, so they also name hosts that sleep. What a dead host
+  // had is gone.
+  /// The hosts with a storage pool of this name, or else with such a network.
+  virtual std::vector<HostId> hosts_with_object(const std::string& name,
+                                                bool is_storage_pool) const = 0;
+  /// The hosts with a local volume whose path ends with this.
+  virtual std::vector<HostId> hosts_with_volume(const std::string& end_of_path) const = 0;
 
   virtual Ticket claim(Claim claim) = 0;
   /// None: the claim still waits. Errors: refused, vanished (no such VM).

@@ -1,11 +1,13 @@
 // The last known definition of each VM. It outlives a dead host and a restart of the controller.
-// A definition may contain passwords, and its host may have lied.
+// It may contain passwords and the keys of a TPM, and its host may have lied.
 #pragma once
 
 #include <map>
 
 #include "actors/ports/done.h"
 #include "actors/ports/preflight.h"
+#include "actors/ports/probe.h"
+#include "actors/ports/vm_snapshots.h"
 #include "reactor/result.h"
 #include "reactor/time.h"
 
@@ -14,12 +16,41 @@ namespace actors::ports {
 /// What a driver has read from the XML of a definition.
 struct DefinitionSummary {
   std::string disks{};         ///< their paths, for people; may be cut
-  std::string tie{};           ///< why the VM may not work on another host: "has UEFI variables"
+  std::string tie{};           ///< why the VM may not work on another host: "has the label ..."
   std::string disks_digest{};  ///< of all paths
   VmRequirements needs{};
   std::int32_t vcpus = 1;
-  /// The paths of its UEFI variables and TPM state. Only a live migration takes them along.
+  std::vector<Resource> resources{};  ///< what its host must have
+  /// The files with its UEFI variables and TPM state, if they are in libvirt's folders for them.
   std::vector<std::string> state_files{};
+  /// Such files in other places. nemuri never reads or writes them.
+  std::vector<std::string> foreign_files{};
+
+  bool has_state() const { return !state_files.empty() || !foreign_files.empty(); }
+};
+
+/// libvirt's folders for UEFI variables and TPM state. Each TPM has a folder with its VM's UUID.
+inline constexpr std::string_view kNvramFolder = "/var/lib/libvirt/qemu/nvram/",
+                                  kTpmFolder = "/var/lib/libvirt/swtpm/";
+
+/// One of DefinitionSummary::state_files. It is a secret, so it never goes into the journal.
+struct StateFile {
+  std::string path;
+  std::string
+      content{};  ///< as a text that only the hypervisor reads; empty: there is no such file
+  friend bool operator==(const StateFile&, const StateFile&) = default;
+  static void fields(auto& archive, auto& self) {
+    archive("path", self.path)("content", self.content);
+  }
+};
+using StateFiles = std::vector<StateFile>;
+
+struct StateCopy {
+  StateFiles files{};
+  reactor::Duration read_at{};  ///< since 1970
+  static void fields(auto& archive, auto& self) {
+    archive("files", self.files)("read_at_ms", self.read_at);
+  }
 };
 
 struct KeptDefinition {
@@ -34,11 +65,20 @@ struct KeptDefinition {
   std::optional<reactor::Duration> gone_at{};
   std::string xml{};  ///< this and `summary` are not in fields()
   DefinitionSummary summary{};
+  // These two are used only if no host has the VM any more.
+  std::optional<StateCopy> state{};
+  VmSnapshots snapshots{};  ///< without the autostart flag
+
+  /// True if `state` was read for the files that the definition names now.
+  bool has_state_copy() const {
+    return state && std::ranges::equal(state->files, summary.state_files, {}, &StateFile::path);
+  }
   static void fields(auto& archive, auto& self) {
     archive("host", self.host)("name", self.name)("runs", self.runs)("autostart", self.autostart);
     archive("unmovable", self.unmovable)("outdated_on", self.outdated_on);
     archive("gone_at_ms", self.gone_at)("persistent", self.persistent);
     archive("has_snapshots", self.has_snapshots)("has_checkpoints", self.has_checkpoints);
+    archive("state", self.state)("snapshots", self.snapshots);
   }
 };
 

@@ -29,11 +29,12 @@ enum class DomainAct {
   undefine,      ///< removes a definition and its saved memory; refused if it runs or has snapshots
   set_downtime,  ///< sets the longest pause with which its running precopy may end; on the source
   unpause,       ///< resumes a VM, but only if the agent of another host has paused it
+  kill,          ///< as switch_off, but also for a VM that migrates, or for a part of it
 };
 constexpr auto names(DomainAct) {
-  return std::array{"suspend"sv,     "start"sv,          "destroy"sv,      "abort"sv,
-                    "switch_over"sv, "pause_postcopy"sv, "shut_down"sv,    "switch_off"sv,
-                    "discard"sv,     "undefine"sv,       "set_downtime"sv, "unpause"sv};
+  return std::array{"suspend"sv,        "start"sv,     "destroy"sv,    "abort"sv,   "switch_over"sv,
+                    "pause_postcopy"sv, "shut_down"sv, "switch_off"sv, "discard"sv, "undefine"sv,
+                    "set_downtime"sv,   "unpause"sv,   "kill"sv};
 }
 constexpr bool stops(DomainAct act) {
   return act == DomainAct::shut_down || act == DomainAct::switch_off;
@@ -111,6 +112,16 @@ class Hypervisor : public Migrator {
   /// snapshot, that one stays current. Errors: busy, refused, unreachable, outcome_unknown.
   virtual void restore_snapshots(const HostId& host, const VmId& vm, const VmSnapshots& saved,
                                  Done<reactor::Unit> done) = 0;
+
+  /// Reads these DefinitionSummary::state_files. A missing file is no error. Errors: refused,
+  /// unreachable.
+  virtual void read_files(const HostId& host, const std::vector<std::string>& paths,
+                          Done<StateFiles> done) = 0;
+  /// Makes the host's files equal to these, so the call can be repeated. It deletes a file without
+  /// content, and leaves an equal one alone. With `as_of` (since 1970), it also leaves a file alone
+  /// that has changed later. Errors: refused, unreachable, outcome_unknown.
+  virtual void write_files(const HostId& host, const StateFiles& files,
+                           std::optional<reactor::Duration> as_of, Done<reactor::Unit> done) = 0;
 
   /// Asks what the host offers, what its VMs need, and which CPU models it can run. Changes
   /// nothing. Errors: unreachable.

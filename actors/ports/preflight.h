@@ -277,6 +277,7 @@ struct HostFacts {
   std::vector<std::string> services{};
   /// The names of its storage pools and networks, by their UUIDs.
   std::map<std::string, std::string> objects{};
+  std::optional<std::vector<std::string>> storage_pools{};  ///< the UUIDs of those among them
   /// The host's UUID, from the agent's own libvirt. None: not known.
   std::optional<std::string> machine{};
   /// The host has S3, or a suspend command. None: not known.
@@ -304,13 +305,17 @@ struct HostFacts {
   /// None: the host is a VM, or has no x86 CPU.
   std::optional<CpuPower> cpu_power{};
   std::optional<std::vector<Witness>> witnesses{};
-  /// Shared mounts that the agent has seen, and that are gone or do not work, each with the cause.
+  /// Shared mounts that the agent has seen or that fstab names, and that are missing or do not
+  /// work, each with the cause.
   std::optional<std::map<std::string, std::string>> lost_mounts{};
   static constexpr std::size_t kMaxLostMounts = 16;
   /// More about `migration_tls`. None: the agent is older, and its certificate is for `rsa`.
   std::optional<MigrationTls> tls{};
   /// None: the agent is older, and takes no MemoryPlan.
   std::optional<SwapSpace> swap{};
+  /// The paths of the volumes in its storage pools on local disks. None: it has no such volume.
+  std::optional<std::vector<std::string>> local_volumes{};
+  static constexpr std::size_t kMaxLocalVolumes = 128;
   static void fields(auto& archive, auto& self) {
     archive("v", self.version)("userfaultfd", self.userfaultfd)("qemu_user", self.qemu_user);
     archive("first_port", self.first_port)("last_port", self.last_port);
@@ -323,7 +328,8 @@ struct HostFacts {
     archive("access_list", self.access_list)("lock_manager", self.lock_manager);
     archive("lockless_mounts", self.lockless_mounts)("cpu_power", self.cpu_power);
     archive("witnesses", self.witnesses)("lost_mounts", self.lost_mounts);
-    archive("tls", self.tls)("swap", self.swap);
+    archive("tls", self.tls)("swap", self.swap)("local_volumes", self.local_volumes);
+    archive("storage_pools", self.storage_pools);
   }
   friend bool operator==(const HostFacts&, const HostFacts&) = default;
 };

@@ -97,6 +97,10 @@ constexpr bool is_local(Condition condition) {
   return is_local_file(condition) || condition == Condition::local_device ||
          condition == Condition::local_network;
 }
+constexpr bool is_broken(Condition condition) {
+  return condition == Condition::missing || condition == Condition::unavailable ||
+         condition == Condition::timeout;
+}
 
 struct ResourceStatus {
   Resource resource{};
@@ -129,9 +133,12 @@ struct Attachments {
   std::vector<ResourceStatus> blockers{};  ///< local resources, and files that were deleted
   std::vector<std::string>
       disks{};  ///< shared disks that only this VM may write; equal on all hosts
+  /// Changes whenever its UEFI variables or its TPM state do. None: it has neither.
+  std::optional<std::string> state_version{};
   friend bool operator==(const Attachments&, const Attachments&) = default;
   static void fields(auto& archive, auto& self) {
     archive("backends", self.backends)("blockers", self.blockers)("disks", self.disks);
+    archive("state_version", self.state_version);
   }
 };
 

@@ -7,6 +7,7 @@
 #include "actors/inventory/both_ends.h"
 #include "actors/pool/migration_cost.h"
 #include "actors/pool/migration_facts.h"
+#include "actors/pool/start_checks.h"
 #include "reactor/invariant.h"
 
 namespace actors {
@@ -240,6 +241,10 @@ void Migrations::act(const Migration& migration, MigrationEffect what) {
     case pause_source: return on(plan.source, DomainAct::pause_postcopy);
     case destroy_at_source: return on(plan.source, DomainAct::destroy);
     case destroy_at_target: return on(plan.target, DomainAct::destroy);
+    case kill_at_source: return on(plan.source, DomainAct::kill);
+    case kill_at_target: return on(plan.target, DomainAct::kill);
+    case undefine_at_source: return on(plan.source, DomainAct::undefine);
+    case undefine_at_target: return on(plan.target, DomainAct::undefine);
     case switch_over: return on(plan.source, DomainAct::switch_over);
     case suspend_source: return on(plan.source, DomainAct::suspend);
     case suspend_target: return on(plan.target, DomainAct::suspend);
@@ -303,6 +308,10 @@ void Migrations::finish(const Migration& migration, Reason why) {
   if (!pool_.vms.contains(id)) return;
   // The VM's owner may have paused it, started a job on it or changed its labels meanwhile.
   const HostId host = migration.taken_to().value_or(vm.actor.host());
+  if (migration.switches_off() && (arrived || failed)) {
+    vms_.tell(id, ToldToStop{});
+    context_.ask(effect::Act{{host, id, DomainAct::kill}});
+  }
   context_.ask(effect::ReadStatus{host, id});
   inspector_.ask(host, id);
 }
@@ -335,6 +344,13 @@ void Migrations::disconnected(const Host& host) {
 void Migrations::tick() {
   for (auto next = pool_.migrations.begin(); next != pool_.migrations.end();)
     tell(next++->first, reactor::Tick{});
+}
+
+void Migrations::take(const input::StopAsked& event) {
+  const Migration* migration = pool_.migration_of(event.vm);
+  if (!migration || !why_not_stop(pool_, event.vm, event.at_once).empty()) return;
+  context_.report(event.vm, migration->plan().source, {ReasonCode::stop_in_migration});
+  tell(migration->plan().id, SwitchOff{});
 }
 
 void Migrations::take(const input::Counted& event) {

@@ -30,6 +30,7 @@ class Migrations {
   void disconnected(const Host& host);
   void tick();
 
+  void take(const input::StopAsked& event);
   void take(const input::Counted& event);
   void take(const input::ProgressRead& event);
   void take(const input::Searched& event);

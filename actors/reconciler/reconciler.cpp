@@ -147,6 +147,7 @@ void Reconciler::reconcile(Host& host) {
   cloud_.reconcile(host);
   if (leads() && guard_.synced()) commands_.autostart(host);
   commands_.go_on(host);
+  if (guard_.may_act()) repairs_.empty(host);
   if (leads()) reservations_.send(host);
   inspector_.refresh(host);
   discovery_.poll(host, ticked_);

@@ -1,5 +1,7 @@
 #include "actors/reconciler/repairs.h"
 
+#include "actors/pool/start_checks.h"
+
 namespace actors {
 
 namespace {
@@ -18,7 +20,50 @@ std::optional<HostId> host_to_confirm_off(const Pool& pool, const VmRepair& vm) 
   return dead;
 }
 
+// Nobody has typed `nemuri recover` for a move, so its lines do not name that command.
+Reason in_words_for(const RepairQuestion& question, Reason reason) {
+  using enum ReasonCode;
+  if (!question.is_move()) return reason;
+  if (reason.code == repair_waits) reason.code = move_waits;
+  if (reason.code == repair_done) reason.code = move_done;
+  if (reason.code == repair_failed) reason.code = move_failed;
+  return reason;
+}
+
 }  // namespace
+
+void Repairs::empty(Host& host) {
+  constexpr Duration kPlanTakes{30'000};
+  if (!host.actor.in_maintenance()) return host.offered.clear();
+  if (pool_.repair || definitions_to_move(pool_, host).empty()) return;
+  if (context_.now >= host.offer_at) {
+    host.offer_at = context_.now + kPlanTakes;
+    context_.ask(effect::PlanMove{{.host = host.name(), .cause = RepairCause::maintenance}});
+  }
+  context_.queue.set_deadline(host, host.offer_at);
+}
+
+// Each VM gets one attempt in a maintenance. If a repair runs, its end brings a new question.
+void Repairs::take(const input::MovePlanned& event) {
+  const RepairPlan& plan = event.plan;
+  Host* emptied = pool_.find(plan.question.host.value_or(HostId{}));
+  if (emptied) emptied->offer_at = {};
+  if (pool_.repair) return;
+  const Host* starting = emptied ? nullptr : pool_.host_of_start(plan.question.vm);
+  if (starting && starting->starts.at(plan.question.vm).phase() != StartPhase::leaving) return;
+  if (emptied) {
+    const std::vector<VmId> open = definitions_to_move(pool_, *emptied);
+    if (open.empty()) return;
+    emptied->offered.insert_range(open);
+    for (const VmRepair& vm : plan.vms)
+      if (vm.refused && std::ranges::contains(open, vm.id))
+        context_.report(vm.id, emptied->name(),
+                        {ReasonCode::stays_defined, {}, emptied->name().text, vm.why});
+  }
+  if (plan.acts && (emptied || starting)) return take(input::RepairAsked{plan});
+  if (starting)
+    parts_.commands.move_ended(plan.question.vm, plan.vms.empty() ? "" : plan.vms.front().why);
+}
 
 void Repairs::take(const input::RepairAsked& event) {
   if (pool_.repair) return;
@@ -36,7 +81,8 @@ void Repairs::take(const input::Searched& event) {
   if (!event.migration) tell(event);
 }
 
-// For a new controller, each host is `unreachable` at first. Only a start needs the host's agent.
+// For a new controller, each host is `unreachable` at first. Only a start and a check need the
+// host's agent.
 RepairFacts Repairs::facts() const {
   RepairFacts out{.may_act = !parts_.guard.why_not_leading()};
   const RepairPlan& plan = pool_.repair->saved().plan;
@@ -46,9 +92,10 @@ RepairFacts Repairs::facts() const {
                    (plan.declares_dead && id == plan.question.host);
   const VmRepair* vm = pool_.repair->current();
   const bool boots = vm && vm->steps.front().boots();
+  const bool needs_agent = boots || (vm && vm->steps.front().action == RepairAction::check_target);
   for (const HostId& id : pool_.repair->needs_now()) {
     const Host* host = pool_.find(id);
-    if (host && host->actor.connected() && (!boots || host->actor.answers())) continue;
+    if (host && host->actor.connected() && (!needs_agent || host->actor.answers())) continue;
     const bool may_come = host && host->actor.state() != HostState::faulty &&
                           (is_usable(host->actor.state()) ||
                            context_.now - host->actor.since() < Repair::kStepTimeout);
@@ -72,24 +119,35 @@ void Repairs::tell(const RepairEvent& event) {
   if (!pool_.repair) return;
   const auto vm = pool_.repair->current() ? std::optional{*pool_.repair->current()} : std::nullopt;
   const RepairOutcome outcome = pool_.repair->on(context_.now, facts(), event);
-  if (outcome.line && !vm) context_.report_pool(*outcome.line);
+  const RepairQuestion question = pool_.repair->saved().plan.question;
+  if (outcome.line && !vm) context_.report_pool(in_words_for(question, *outcome.line));
   if (outcome.line && vm) {
     const RepairStep& step = vm->steps.front();
-    context_.report(vm->id, step.host, *outcome.line, vm->name);
+    context_.report(vm->id, step.host, in_words_for(question, *outcome.line), vm->name);
     if (outcome.line->code == ReasonCode::repair_step_failed) leave_behind(*vm);
-    if (outcome.line->code == ReasonCode::repair_step_done && step.action == RepairAction::define)
+    if (outcome.line->code == ReasonCode::repair_step_done && step.action == RepairAction::define) {
       choose_definition(vm->id, step.host);
+      if (Host* host = pool_.find(step.host)) parts_.commands.follow(vm->id, *host);
+    }
   }
   carry_out(outcome.ask);
   if (outcome.progressed) progressed(vm ? std::vector{*vm} : std::vector<VmRepair>{});
-  if (!outcome.end) return;
+  if (outcome.end) end(*outcome.end);
+}
+
+void Repairs::end(const Reason& why) {
+  const RepairQuestion question = pool_.repair->saved().plan.question;
   for (const VmRepair& left : pool_.repair->vms())
     leave_behind(left);
-  context_.report_pool(*outcome.end);
-  if (Host* host = pool_.find(pool_.repair->saved().plan.question.host.value_or(HostId{}))) {
-    host->monitor.repair_ended(context_.now, outcome.end->code == ReasonCode::repair_failed);
+  context_.report_pool(in_words_for(question, why));
+  const bool has_failed = why.code == ReasonCode::repair_failed;
+  if (Host* host = pool_.find(question.host.value_or(HostId{}))) {
+    host->monitor.repair_ended(context_.now, has_failed);
     context_.touch(*host);
   }
+  if (question.cause == RepairCause::start)
+    parts_.commands.move_ended(question.vm,
+                               has_failed ? "its move has failed; see nemuri tail" : "");
   progressed(std::exchange(pool_.repair, std::nullopt)->vms());
 }
 

@@ -1,5 +1,6 @@
 // Delivers events to the repair, and carries out what it asks for. A start goes to VmCommands, and
-// a resume to Migrations, so both have their usual checks. Source: design.md §7 "A repair".
+// a resume to Migrations, so both have their usual checks. The move of a VM that is shut off is a
+// repair, too. Source: design.md §7 "A repair".
 #pragma once
 
 #include "actors/reconciler/discovery.h"
@@ -22,15 +23,19 @@ class Repairs {
       : context_(context), pool_(context.pool), parts_(parts) {}
 
   void take(const input::RepairAsked& event);
+  void take(const input::MovePlanned& event);
   void take(const input::Leading& event);
   void take(const input::Searched& event);
   void take(const input::RepairCallDone& event) { tell(event); }
   /// Call this in each turn.
   void go_on() { tell(reactor::Tick{}); }
+  /// Asks for a plan that moves the VMs that are shut off on this host, if it is in maintenance.
+  void empty(Host& host);
 
  private:
   RepairFacts facts() const;
   void tell(const RepairEvent& event);
+  void end(const Reason& why);
   void carry_out(RepairOutcome::Ask ask);
   void leave_behind(const VmRepair& vm);
   void take_step(const VmRepair& vm, const RepairStep& step);

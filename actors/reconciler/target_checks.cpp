@@ -115,7 +115,7 @@ void TargetChecks::fail(Check& check, const Finding& no) {
 
 // Storage and networks need some time after a wake. The wait ends before the VM's ticket expires.
 bool TargetChecks::may_pass_soon(const Check& check, const Finding& no) const {
-  const Duration limit = pool_.settings.ticket_timeout * 3 / 4;
+  const Duration limit = pool_.settings.backends_come_within();
   if (has_timeout(check.at_target ? *check.at_target : *check.at_source))
     return context_.now < check.began + limit;
   return !no.backend.empty() && context_.now < pool_.hosts.at(check.target).actor.since() + limit;

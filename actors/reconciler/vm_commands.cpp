@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "actors/base/text.h"
+#include "actors/migration/resources.h"
 #include "actors/pool/memory.h"
 #include "actors/pool/start_checks.h"
 #include "actors/pool/start_room.h"
@@ -73,7 +74,12 @@ StartFacts start_facts(const Pool& pool, const Host& host, const VmId& vm) {
   const Start& start = host.starts.at(vm);
   StartFacts out{.host = readiness(host),
                  .runs = host.use.residents.contains(vm),
-                 .may_run = host.watched().contains(vm)};
+                 .may_run = host.watched().contains(vm),
+                 .may_leave = start.kind() != StartKind::autostart && host.actor.connected() &&
+                              pool.inventory.at(vm).on(host.name()).is_shut_off() &&
+                              !pool.is_in_repair(vm) && moves_definitions(pool),
+                 .pool_repairs = pool.repair.has_value(),
+                 .is_in_repair = pool.is_in_repair(vm)};
   if (out.host != StartFacts::Host::ready) return out;
   if (const auto other = may_run_on(pool, vm, start.kind()))
     out.may_run_on =
@@ -85,7 +91,48 @@ StartFacts start_facts(const Pool& pool, const Host& host, const VmId& vm) {
   return out;
 }
 
+// The waits are those of TargetChecks::may_pass_soon().
+HostProbed judge_host(const Pool& pool, const Host& host,
+                      const std::vector<ports::ResourceStatus>& resources) {
+  const preflight::HostSide side{.host = host.name(), .info = host.info(), .silent_port = {}};
+  const Duration limit = pool.settings.backends_come_within();
+  HostProbed out;
+  for (const ports::ResourceStatus& status : resources) {
+    const auto no = preflight::examine_start(side, status);
+    if (!no || (!out.lack.empty() && !is_lost_mount(*no))) continue;
+    out = {with_fix(*no), is_lost_mount(*no)};
+    const bool is_late = status.condition == ports::Condition::timeout;
+    if (is_late || !no->backend.empty()) out.may_end_within = limit;
+    if (!is_late) out.since = host.actor.since();
+  }
+  return out;
+}
+
 }  // namespace
+
+void VmCommands::take(const input::StartChecked& event) {
+  Host* host = pool_.find(event.host);
+  if (!host || !host->starts.contains(event.vm)) return;
+  tell(*host, event.vm, judge_host(pool_, *host, event.resources));
+  context_.touch(*host);
+}
+
+void VmCommands::follow(const VmId& vm, Host& to) {
+  const Host* from = pool_.host_of_start(vm);
+  if (!from || from == &to || from->starts.at(vm).phase() != StartPhase::leaving) return;
+  to.starts.insert(pool_.find(from->name())->starts.extract(vm)).position->second.follow_vm();
+  context_.touch_use(from->name());
+  context_.touch_use(to);
+  say(to, vm, {ReasonCode::start_asked});
+}
+
+void VmCommands::move_ended(const VmId& vm, std::string why_not) {
+  const Host* found = pool_.host_of_start(vm);
+  if (!found) return;
+  Host& host = *pool_.find(found->name());
+  tell(host, vm, MoveEnded{std::move(why_not)});
+  context_.touch(host);
+}
 
 void VmCommands::take(const input::StopAsked& event) {
   for (auto& [id, host] : pool_.hosts) {
@@ -93,7 +140,8 @@ void VmCommands::take(const input::StopAsked& event) {
       refuse(host, event.vm, "somebody typed `nemuri stop`");
     if (host.autostart.pending.contains(event.vm)) cancel_autostart(host, event.vm);
   }
-  if (!pool_.vms.contains(event.vm) || !why_not_stop(pool_, event.vm).empty()) return;
+  if (!pool_.vms.contains(event.vm) || pool_.migration_of(event.vm)) return;  // see Migrations
+  if (!why_not_stop(pool_, event.vm, event.at_once).empty()) return;
   vms_.tell(event.vm, ToldToStop{});
   const Vm& vm = pool_.vms.at(event.vm);
   const DomainAct act = event.at_once ? DomainAct::switch_off : DomainAct::shut_down;
@@ -170,6 +218,9 @@ void VmCommands::tell(Host& host, const VmId& vm, const StartEvent& event) {
   switch (step.action) {
     case Action::wait: return;
     case Action::ask_hosts: return ask_hosts(vm);
+    case Action::probe_host: return context_.ask(effect::CheckStart{host.name(), vm});
+    case Action::find_host:
+      return context_.ask(effect::PlanMove{{.vm = vm, .cause = RepairCause::start}});
     case Action::call_libvirt:
       if (start.by_client()) return;
       if (start.kind() == StartKind::create) return context_.ask(effect::Create{host.name(), vm});
@@ -209,10 +260,14 @@ void VmCommands::take(const input::ActDone& event) {
 }
 
 void VmCommands::refuse(Host& host, const VmId& vm, std::string why) {
-  if (host.starts.at(vm).kind() == StartKind::autostart)
+  const Start& start = host.starts.at(vm);
+  const Reason reason{.code = ReasonCode::not_started, .about = host.name().text, .detail = why};
+  if (start.by_client())
+    context_.out.failed_starts[vm] = as_name(start.name()) + " " + to_text(reason);
+  if (start.kind() == StartKind::autostart)
     autostart_failed(host, vm, std::move(why));
   else
-    say(host, vm, {.code = ReasonCode::not_started, .detail = std::move(why)});
+    say(host, vm, reason);
   host.starts.erase(vm);
   context_.touch_use(host);
 }

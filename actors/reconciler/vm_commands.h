@@ -20,6 +20,12 @@ class VmCommands {
   void take(const input::AgentReply& event);
   void take(const input::ActDone& event);
   void take(const input::InfoRead& event);
+  void take(const input::StartChecked& event);
+
+  // These two tell a start that has asked for another host what has become of that.
+  void follow(const VmId& vm, Host& to);
+  /// `why_not` is empty if the VM has moved.
+  void move_ended(const VmId& vm, std::string why_not);
 
   /// Takes the next step for the VMs that wait for their start on this host.
   void go_on(Host& host);

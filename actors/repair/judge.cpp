@@ -218,6 +218,12 @@ HostVerdict judge(const HostFacts& host, const RepairOptions& options) {
               "through this BMC before you have checked its address.");
   if (host.power == Power::on)
     return is(Liveness::unclear, " is on, says its BMC, so its VMs may still run. Switch it off.");
+  if (host.sleeps && host.keeps_vms_in_maintenance && !options.host_is_off)
+    return {
+        Liveness::unclear,
+        fmt::format("{0} sleeps, so its VMs cannot leave it. Type `nemuri wake {0}`, and nemuri "
+                    "moves them. If it is off for good, add --host-is-off.",
+                    host.name)};
   if (host.sleeps && !options.host_is_off)
     return is(Liveness::sleeps, " sleeps, and needs no recovery.");
   if (host.power == Power::asleep)

@@ -45,8 +45,13 @@ struct VmFacts {
   std::optional<DefinitionSummary> kept{};  ///< the definition that nemuri keeps
   HostId kept_from{};
   bool kept_from_dead = false;
+  /// The age of nemuri's copy of its UEFI variables and TPM state. None: there is no copy.
+  std::optional<Duration> state_age{};
+  bool kept_snapshots = false;      ///< nemuri keeps metadata of its snapshots or checkpoints
+  bool is_failover = false;         ///< no operator reads the plan
   std::optional<HostId> leaving{};  ///< this host must give up its definitions
   std::optional<HostId> room{};     ///< a host that can take the VM
+  std::string why_no_room{};        ///< what a host with room lacks; may be empty
 };
 
 struct Verdict {
@@ -62,6 +67,7 @@ struct HostFacts {
   bool connected = false;
   bool agent_reports = false;
   bool sleeps = false, wakes = false;
+  bool keeps_vms_in_maintenance = false;  ///< it still defines VMs
   bool known_dead = false;
   bool powers_off = false;              ///< false: it sleeps in S3, which most BMCs report as off
   std::optional<ports::Power> power{};  ///< none: nemuri cannot read it

@@ -8,20 +8,23 @@ namespace actors::repair {
 
 namespace {
 
-// Says what the operator must do before a VM with a tie can have another host. rsync keeps the
+// Says how the operator brings the files that nemuri cannot bring to another host. rsync keeps the
 // owners, and skips a file that both hosts share. Without --no-implied-dirs, it would replace a
 // link to a folder on the target by a folder (rsync(1), --relative).
-std::string how_to_untie(const DefinitionSummary& definition, const HostId& from, bool is_dead) {
-  if (definition.state_files.empty()) return "Once another host has all that it needs,";
+std::string how_to_bring(const std::vector<std::string>& paths, const HostId& from, bool is_dead) {
   std::string files;
-  for (const std::string& file : definition.state_files)
-    files += " " + shell_word(file);
+  for (const std::string& file : paths)
+    files += " " + shell_word(clean(file));
   if (is_dead)
-    return "Restore" + files + " from your backup on a HOST that has its disks and devices. Then";
+    return "Restore" + files + " from your backup on a HOST that has its disks and devices.";
   return fmt::format(
       "Choose an awake HOST that has its disks and devices, and type on {}: `rsync -aR "
-      "--no-implied-dirs{} HOST:/`. Then",
+      "--no-implied-dirs{} HOST:/`.",
       from.text, files);
+}
+
+std::vector<RepairStep>::iterator step_that_defines(std::vector<RepairStep>& steps) {
+  return std::ranges::find_if(steps, &RepairStep::defines);
 }
 
 }  // namespace
@@ -54,15 +57,16 @@ bool Planner::is_stopped(const Copy& copy) {
 }
 
 // A second copy must go in any case. But its definition stays, if snapshots would go with it.
-Verdict Planner::undefine_all_but(const Copy* kept, Verdict out) const {
+Verdict Planner::undefine_all_but(const Copy* kept, Verdict out, const Copy* moved) const {
   for (const Copy* copy : all_) {
     if (copy == kept || !copy->persistent) continue;
-    if (copy->has_snapshots && (out.steps.empty() || !kept || !runs_here(kept->state)))
+    const bool keeps_snapshots = copy->has_snapshots && copy != moved;
+    if (keeps_snapshots && (out.steps.empty() || !kept || !runs_here(kept->state)))
       return refuse(
           "has snapshots or checkpoints on {0}, which nemuri does not delete. Remove "
           "them or that definition with virsh on {0}, and try again.",
           copy->host.text);
-    if (!copy->has_snapshots) out.steps.push_back({RepairAction::undefine, copy->host});
+    if (!keeps_snapshots) out.steps.push_back({RepairAction::undefine, copy->host});
   }
   return out;
 }
@@ -157,11 +161,14 @@ std::optional<Verdict> Planner::why_not_new(const Copy* best,
     return refuse("has saved memory on {}, which cannot move. Start it there first.", from.text);
   if (!definition->tie.empty() && to != from && !options_.on)
     return refuse(
-        "is not moved from {}, because it {}. nemuri copies no files. {} type `nemuri recover {} "
-        "--on HOST`.",
-        from.text, definition->tie, how_to_untie(*definition, from, !best && vm_.kept_from_dead),
-        vm_.name);
+        "is not moved from {}, because it {}. Once another host has all that it needs, type "
+        "`nemuri "
+        "recover {} --on HOST`.",
+        from.text, definition->tie, vm_.name);
+  if (auto no = why_state_stays(best, to)) return no;
   if (to) return std::nullopt;
+  if (!vm_.why_no_room.empty())
+    return refuse("fits on no host: {}. Then type `nemuri recover {}`.", vm_.why_no_room, vm_.name);
   if (const auto& binding = definition->needs.binding; binding && !binding->memory.empty())
     return refuse(
         "fits on no host, because it needs huge pages or certain NUMA nodes. `nemuri explain HOST` "
@@ -172,13 +179,65 @@ std::optional<Verdict> Planner::why_not_new(const Copy* best,
       vm_.name);
 }
 
+// With an empty TPM, encrypted disks stay locked. An older state may lack a new key, so only an
+// operator may choose the copy.
+std::optional<Verdict> Planner::why_state_stays(const Copy* best,
+                                                const std::optional<HostId>& to) const {
+  const DefinitionSummary& definition = best ? *best->definition : *vm_.kept;
+  const HostId& from = best ? best->host : vm_.kept_from;
+  if (to == from || options_.on) return std::nullopt;
+  std::vector<std::string> lacking = definition.foreign_files;
+  if (!best && !vm_.state_age) lacking.append_range(definition.state_files);
+  if (!lacking.empty())
+    return refuse(
+        "is not moved from {}, because nemuri cannot bring its UEFI variables or TPM state. {} "
+        "Then "
+        "type `nemuri recover {} --on HOST`.",
+        from.text, how_to_bring(lacking, from, !best && vm_.kept_from_dead), vm_.name);
+  if (best || !vm_.is_failover || definition.state_files.empty()) return std::nullopt;
+  return refuse(
+      "has UEFI variables or TPM state on {0}. To use nemuri's copy of them, type `nemuri recover "
+      "{0}`.",
+      from.text);
+}
+
+// The files come before the definition, so that no definition lacks them. The snapshots need both
+// definitions. The old host keeps no file, because a later VM of this name would use it.
+void Planner::take_state_along(const Copy& best, const HostId& to,
+                               std::vector<RepairStep>& steps) const {
+  if (!best.definition->state_files.empty())
+    steps.insert(step_that_defines(steps), {RepairAction::copy_files, to, best.host});
+  if (best.has_snapshots && best.persistent)
+    steps.insert(std::next(step_that_defines(steps)),
+                 {RepairAction::move_snapshots, to, best.host});
+  const auto removal = std::ranges::find_if(steps, [&](const RepairStep& step) {
+    return step.action == RepairAction::undefine && step.host == best.host;
+  });
+  if (removal != steps.end() && !best.definition->state_files.empty())
+    steps.insert(std::next(removal), {RepairAction::wipe_files, best.host});
+}
+
+// The snapshots come last, so that they cannot keep the VM from booting.
+void Planner::use_kept_state(const HostId& to, Verdict& out) const {
+  if (vm_.state_age && !vm_.kept->state_files.empty()) {
+    out.steps.insert(step_that_defines(out.steps), {RepairAction::copy_files, to});
+    out.why += fmt::format(
+        " nemuri's copy of its UEFI variables or TPM state is {} old. nemuri renews such a copy "
+        "about a minute after each change. It replaces no newer file on {}.",
+        age_text(*vm_.state_age), to.text);
+  }
+  if (vm_.kept_snapshots && vm_.kept_from_dead)
+    out.steps.push_back({RepairAction::move_snapshots, to});
+}
+
 // A VM starts only when its other definitions are gone. But it gets its new definition first, so
 // that a failure loses nothing.
 Verdict Planner::use_new(const Copy* best, const std::optional<HostId>& to, Verdict out,
                          bool starts) const {
   if (const auto no = why_not_new(best, to)) return *no;
   const HostId from = best ? best->host : HostId{};
-  out = undefine_all_but(nullptr, std::move(out));
+  const Copy* moved = best && to != from ? best : nullptr;
+  out = undefine_all_but(nullptr, std::move(out), moved);
   if (out.refused) return out;
   const auto others =
       std::stable_partition(out.steps.begin(), out.steps.end(), [&](const RepairStep& step) {
@@ -187,6 +246,10 @@ Verdict Planner::use_new(const Copy* best, const std::optional<HostId>& to, Verd
   const bool creates = starts && others == out.steps.end();
   out.steps.insert(others, {creates ? RepairAction::create : RepairAction::define, *to, from});
   if (starts && !creates) out.steps.push_back({RepairAction::start, *to});
+  if (moved) take_state_along(*moved, *to, out.steps);
+  if (moved && from == vm_.leaving && !options_.on)  // the target may have slept so far
+    out.steps.insert(out.steps.begin(), {RepairAction::check_target, *to, from});
+  if (!best) use_kept_state(*to, out);
   return out;
 }
 

@@ -41,7 +41,8 @@ class Planner {
  private:
   void destroy_all_but(const Copy* kept, Verdict& out) const;
   static bool is_stopped(const Copy& copy);
-  Verdict undefine_all_but(const Copy* kept, Verdict out) const;
+  /// `moved`: this copy gives its snapshots to another host first.
+  Verdict undefine_all_but(const Copy* kept, Verdict out, const Copy* moved = nullptr) const;
   Verdict unread(const Copy& copy) const;
   /// The definitions that may be the current one. Those of a migration's source come first.
   Copies candidates() const;
@@ -53,6 +54,9 @@ class Planner {
   std::optional<Verdict> why_not_new(const Copy* best, const std::optional<HostId>& to) const;
   Verdict use_new(const Copy* best, const std::optional<HostId>& to, Verdict out,
                   bool starts) const;
+  std::optional<Verdict> why_state_stays(const Copy* best, const std::optional<HostId>& to) const;
+  void take_state_along(const Copy& best, const HostId& to, std::vector<RepairStep>& steps) const;
+  void use_kept_state(const HostId& to, Verdict& out) const;
 
   const VmFacts& vm_;
   const RepairOptions& options_;

@@ -28,7 +28,11 @@ bool shows_result(RepairAction action, ports::DomainState state) {
     case create:
     case start: return runs_here(state);
     case persist:
-    case autostart: break;
+    case autostart:
+    case check_target:
+    case copy_files:
+    case move_snapshots:
+    case wipe_files: break;
   }
   return false;
 }
@@ -103,8 +107,7 @@ RepairOutcome Repair::take(Instant now, const RepairFacts& facts, const input::S
   if (!there || failure_)
     return end_step(now, failure_.value_or(step().host.text + " does not answer"));
   if (step().boots() && is_restored(*there)) return retry(now, "libvirt has started the VM");
-  if (const auto change = what_has_changed(*current(), found);
-      change && step().action != RepairAction::autostart)
+  if (const auto change = what_has_changed(*current(), found); change && !step().follows_boot())
     return end_step(now, change);
   if (found.on_again)
     return wait(now, found.on_again->text + " answers or is off; its BMC says that it is on again");

@@ -39,9 +39,14 @@ std::string with_definition(const RepairStep& step, const VmFacts& vm) {
   const DefinitionSummary definition =
       (copy ? copy->definition : vm.kept).value_or(DefinitionSummary{});
   const HostId& from = copy ? copy->host : vm.kept_from;
-  const bool warns = !definition.tie.empty() && from != step.host;
+  const bool leaves_state = !definition.foreign_files.empty() ||
+                            (!copy && !vm.state_age && !definition.state_files.empty());
+  std::string note = definition.tie;
+  if (note.empty() && leaves_state)
+    note = "has UEFI variables or TPM state that nemuri does not bring";
+  const bool warns = !note.empty() && from != step.host;
   return fmt::format("as {} last defined it (disks: {}){}", from.text, definition.disks,
-                     warns ? "; note that it " + definition.tie : "");
+                     warns ? "; note that it " + note : "");
 }
 
 std::string undefine_in_words(const RepairStep& step, const VmFacts& vm) {
@@ -59,6 +64,7 @@ std::string to_text(const Copy& copy) {
 
 std::string to_text(const RepairStep& step, const VmFacts& vm) {
   const std::string& host = step.host.text;
+  const std::string origin = step.from.text.empty() ? "nemuri's copy" : step.from.text;
   switch (step.action) {
     case RepairAction::resume: return "resume the migration from " + step.from.text + " to " + host;
     case RepairAction::destroy: return "destroy the incomplete copy on " + host;
@@ -68,6 +74,13 @@ std::string to_text(const RepairStep& step, const VmFacts& vm) {
     case RepairAction::define: return "define it on " + host + " " + with_definition(step, vm);
     case RepairAction::create: return "boot it on " + host + " " + with_definition(step, vm);
     case RepairAction::autostart: return "mark it for autostart on " + host;
+    case RepairAction::check_target:
+      return "check that " + host + " has the disks and networks of " + origin;
+    case RepairAction::copy_files:
+      return "copy its UEFI variables and TPM state from " + origin + " to " + host;
+    case RepairAction::move_snapshots:
+      return "move the metadata of its snapshots from " + origin + " to " + host;
+    case RepairAction::wipe_files: return "delete its old UEFI variables and TPM state on " + host;
     case RepairAction::start: break;
   }
   return "boot it on " + host;

@@ -371,9 +371,14 @@ std::optional<std::string> without_failover(const Pool& pool,
   if (pool.settings.power.on_failure == OnFailure::alert) return std::nullopt;
   std::string names;
   std::int64_t count = 0;
-  for (const auto& [vm, kept] : definitions.all())
-    if (pool.vms.contains(vm) && !kept.summary.tie.empty() && ++count <= kNamed)
-      names += "; " + vm_word(kept.name, vm) + " " + kept.summary.tie;
+  for (const auto& [vm, kept] : definitions.all()) {
+    const ports::DefinitionSummary& its = kept.summary;
+    if (!pool.vms.contains(vm) || (its.tie.empty() && !its.has_state()) || ++count > kNamed)
+      continue;
+    names += "; " + vm_word(kept.name, vm) + " " +
+             (its.tie.empty() ? "has UEFI variables or a TPM, so it waits for `nemuri recover`"
+                              : its.tie);
+  }
   if (count == 0) return std::nullopt;
   return "host.on_failure does not cover " + std::to_string(count) + " of the VMs" + names;
 }

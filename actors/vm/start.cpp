@@ -14,7 +14,10 @@ constexpr Duration kStartTakes{120'000};  // a busy host may need long for a lar
 constexpr Duration kLeavesWithin{15'000};
 // How long a start waits for a connected host to say whether it has the VM.
 constexpr Duration kAnswersWithin{30'000};
-constexpr Duration kUsualStart{5'000};  // people are told of a start that takes longer
+constexpr Duration kProbeTakes{20'000};  // reading the definition, and two rounds of a survey
+constexpr Duration kProbeHostAgain{1'000};
+constexpr Duration kMoveBeginsWithin{300'000};  // another move may wait for the boot of a host
+constexpr Duration kUsualStart{5'000};          // people are told of a start that takes longer
 
 constexpr const char* kLockAdvice =
     "a disk is locked; check that the VM runs nowhere, and that no other VM or program uses the "
@@ -34,12 +37,16 @@ StartStep Start::take(Instant /*now*/, const SizeRead& size) {
 
 // libvirt gets one start at a time, because a busy host needs seconds for each.
 StartStep Start::take(Instant now, const StartFacts& facts) {
+  if (phase_ == StartPhase::leaving && (facts.is_in_repair || now < until_))
+    return wait_for_move(now, facts);
+  if (phase_ == StartPhase::leaving) phase_ = StartPhase::wanted;
   if (facts.host == StartFacts::Host::wakes) return wait({ReasonCode::awaits_host});
   if (phase_ > StartPhase::starting) return wait_for_vm(now, facts);
   if (phase_ >= StartPhase::backoff && now < until_) return {.deadline = until_};
   if (phase_ == StartPhase::starting) return wait({ReasonCode::start_slow});
   if (facts.host != StartFacts::Host::busy) return prepare(now, facts);
-  if (phase_ == StartPhase::checked) phase_ = StartPhase::wanted;  // too old by then
+  if (phase_ == StartPhase::checked || phase_ == StartPhase::probing)
+    phase_ = StartPhase::wanted;  // too old by then
   return wait({ReasonCode::start_queued});
 }
 
@@ -48,20 +55,43 @@ StartStep Start::take(Instant now, const StartAnswered& answer) {
   if (error && (error->code == reactor::Errc::locked || error->code == reactor::Errc::busy))
     return back_off(now, *error);
   if (error && error->code != reactor::Errc::outcome_unknown)
-    return {StartAction::libvirt_refused, in_quotes(error->detail)};
+    return {StartAction::libvirt_refused,
+            in_quotes(error->detail) + (lack_.empty() ? "" : "; " + lack_)};
   enter(error ? StartPhase::late : StartPhase::started, now + kStartTakes);
   return {StartAction::expect_vm};
+}
+
+// Storage and networks need some time after a boot.
+StartStep Start::take(Instant now, const HostProbed& probed) {
+  if (phase_ != StartPhase::probing) return {};
+  lack_ = probed.lack;
+  is_forbidden_ = probed.forbids;
+  until_ = now;
+  if (lack_.empty()) return {};
+  if (!lacks_since_) lacks_since_ = now;
+  const Instant end = probed.since.value_or(*lacks_since_) + probed.may_end_within;
+  if (now >= end) return {};
+  enter(StartPhase::backoff, now + kProbeHostAgain);
+  return wait({.code = ReasonCode::start_awaits_backend, .detail = lack_});
+}
+
+StartStep Start::take(Instant /*now*/, const MoveEnded& move) {
+  if (phase_ != StartPhase::leaving) return {};
+  phase_ = StartPhase::wanted;
+  why_it_stays_ = move.why_not;
+  return {};
 }
 
 // Somebody else may have started the VM since the operator asked, or removed its saved memory. A
 // host that has woken meanwhile may show another definition. So we check again before the start.
 StartStep Start::prepare(Instant now, const StartFacts& facts) {
-  if (facts.host == StartFacts::Host::silent)
-    return {StartAction::refused, "the host does not answer"};
+  if (facts.host == StartFacts::Host::silent) return refuse("the host does not answer");
   if (facts.host == StartFacts::Host::in_maintenance)
-    return {StartAction::refused, "the host is in maintenance"};
+    return may_leave(facts) ? leave(now, facts) : refuse("the host is in maintenance");
   if (phase_ == StartPhase::backoff) phase_ = StartPhase::wanted;
-  const bool is_checked = phase_ == StartPhase::checked;
+  if (phase_ == StartPhase::probing && facts.may_run_on)
+    enter(StartPhase::checked, now + kAnswersWithin);
+  const bool is_checked = phase_ == StartPhase::checked || phase_ == StartPhase::probing;
   if (const auto& other = facts.may_run_on) {
     if (!other->why_not.empty()) return {StartAction::refused, other->why_not};
     if (is_checked) return wait_for_answer(now, *other);
@@ -70,14 +100,46 @@ StartStep Start::prepare(Instant now, const StartFacts& facts) {
       return wait({.code = ReasonCode::start_awaits_other, .detail = other->host.text});
   }
   if (is_checked && !facts.why_not_boot.empty()) return {StartAction::refused, facts.why_not_boot};
-  if (phase_ != StartPhase::wanted && !facts.has_room) return wait_for_room(now, facts);
+  if (phase_ != StartPhase::wanted && !facts.has_room)
+    return may_leave(facts) ? leave(now, facts) : wait_for_room(now, facts);
   if (!is_checked) {
     enter(StartPhase::checked, now + kAnswersWithin);
     return {StartAction::ask_hosts};
   }
+  if (phase_ == StartPhase::probing) return conclude_probe(now, facts);
+  enter(StartPhase::probing, now + kProbeTakes);
+  lack_.clear();
+  return {.action = StartAction::probe_host, .deadline = until_};
+}
+
+// A hook of libvirt may still bring what the host lacks. So if no other host has it, libvirt tries.
+StartStep Start::conclude_probe(Instant now, const StartFacts& facts) {
+  if (now < until_) return {.deadline = until_};
+  if (!lack_.empty() && may_leave(facts)) return leave(now, facts);
+  if (!lack_.empty() && is_forbidden_) return refuse(lack_);
   enter(StartPhase::starting, now + kUsualStart);
   if (!failing_since_) waits_.reset();
   return {StartAction::call_libvirt};
+}
+
+StartStep Start::leave(Instant now, const StartFacts& facts) {
+  has_tried_to_leave_ = true;
+  enter(StartPhase::leaving, now + kMoveBeginsWithin);
+  return wait_for_move(now, facts);
+}
+
+// A plan that comes while another move or repair runs is dropped. So we ask again after that.
+StartStep Start::wait_for_move(Instant now, const StartFacts& facts) {
+  StartStep out;
+  if (facts.pool_repairs && !facts.is_in_repair) out = wait({ReasonCode::start_awaits_repair});
+  const bool has_asked = std::exchange(awaits_plan_, !facts.pool_repairs);
+  if (!facts.pool_repairs && !has_asked) out.action = StartAction::find_host;
+  if (now < until_) out.deadline = until_;
+  return out;
+}
+
+StartStep Start::refuse(const std::string& why) const {
+  return {StartAction::refused, why + (why_it_stays_.empty() ? "" : "; " + why_it_stays_)};
 }
 
 // If the other host is still waking, all hosts are asked again after its wake.

@@ -1,5 +1,7 @@
 // The start of one VM on one host. It waits for the host and for room, makes sure that the VM runs
-// nowhere else, and calls libvirt. on() takes an event, and says what to do. Source: design.md §6.
+// nowhere else, has the host checked, and calls libvirt. If the host cannot run the VM, the start
+// asks once for another host, and goes there with the VM. on() takes an event, and says what to do.
+// Source: design.md §6.
 #pragma once
 
 #include <variant>
@@ -13,16 +15,19 @@ namespace actors {
 /// The progress of a VM's start.
 enum class StartPhase {
   wanted,    ///< its host may still sleep
+  leaving,   ///< the VM may get another host
   checked,   ///< its host is awake, and the other hosts were asked once more
   no_room,   ///< other VMs have to leave first
-  backoff,   ///< a disk is locked, or the call could not be made; the start is repeated
+  probing,   ///< the host's agent looks at the VM's disks and networks
+  backoff,   ///< one of these or a lock is not there yet, or the call could not be made; the start
+             ///< is repeated
   starting,  ///< libvirt starts it
   late,      ///< the connection to libvirt ended before its answer
   started    ///< libvirt says that it runs, but no poll has shown it yet
 };
 constexpr auto names(StartPhase) {
-  return std::array{"wanted"sv,   "checked"sv, "no_room"sv, "backoff"sv,
-                    "starting"sv, "late"sv,    "started"sv};
+  return std::array{"wanted"sv,  "leaving"sv,  "checked"sv, "no_room"sv, "probing"sv,
+                    "backoff"sv, "starting"sv, "late"sv,    "started"sv};
 }
 
 enum class StartKind {
@@ -52,6 +57,8 @@ struct StartFacts {
 
   Host host = Host::ready;
   bool runs = false, may_run = false;  ///< the VM, on this host
+  bool may_leave = false;              ///< the host defines the VM, and nemuri may move that
+  bool pool_repairs = false, is_in_repair = false;  ///< only one move or repair runs at a time
   // The rest is needed only if the host is ready.
   std::optional<OtherHost> may_run_on{};
   std::string why_not_boot{};  ///< about old definitions and saved memory
@@ -67,12 +74,26 @@ struct SizeRead {  ///< only libvirt knows the size of a VM that is shut off
 struct StartAnswered {
   std::optional<reactor::Error> error;
 };
-using StartEvent = std::variant<StartFacts, SizeRead, StartAnswered>;
+/// The result of the target check.
+struct HostProbed {
+  std::string lack{};    ///< what the host lacks, with advice; empty: nothing
+  bool forbids = false;  ///< libvirt might start the VM with a wrong disk, so it must not try
+  /// The lack may end by itself for this long after `since`. None: since it was first seen.
+  Duration may_end_within{};
+  std::optional<reactor::Instant> since{};
+};
+/// The VM has reached its new host, or it stays for this reason.
+struct MoveEnded {
+  std::string why_not{};
+};
+using StartEvent = std::variant<StartFacts, SizeRead, HostProbed, MoveEnded, StartAnswered>;
 
 struct StartStep {
   enum class Action {
     wait,
     ask_hosts,  ///< whether the VM runs there
+    probe_host,
+    find_host,  ///< another one, for a VM that is shut off
     call_libvirt,
     expect_vm,  ///< poll the host until it shows the VM
     // The rest ends the start.
@@ -112,6 +133,8 @@ class Start {
   StartPhase phase() const { return phase_; }
   /// True if libvirt has the command, so that the start can no longer be cancelled.
   bool is_committed() const { return phase_ >= StartPhase::starting; }
+  /// Forgets what concerns only the old host.
+  void follow_vm() { lacks_since_.reset(); }
   /// What people were last told. The caller adds the host as `about`.
   const std::optional<Reason>& waits() const { return waits_; }
 
@@ -119,12 +142,22 @@ class Start {
     archive("kind", self.kind_)("name", self.name_)("memory_kib", self.memory_);
     archive("phase", self.phase_)("until", self.until_)("failing_since", self.failing_since_);
     archive("waits", self.waits_)("by_client", self.by_client_)("binding", self.binding_);
+    archive("lack", self.lack_)("forbidden", self.is_forbidden_)("lacks_since", self.lacks_since_);
+    archive("has_tried_to_leave", self.has_tried_to_leave_)("awaits_plan", self.awaits_plan_);
+    archive("why_it_stays", self.why_it_stays_);
   }
 
  private:
   StartStep take(reactor::Instant now, const StartFacts& facts);
   StartStep take(reactor::Instant now, const SizeRead& size);
   StartStep take(reactor::Instant now, const StartAnswered& answer);
+  StartStep take(reactor::Instant now, const HostProbed& probed);
+  StartStep take(reactor::Instant now, const MoveEnded& move);
+  bool may_leave(const StartFacts& facts) const { return facts.may_leave && !has_tried_to_leave_; }
+  StartStep leave(reactor::Instant now, const StartFacts& facts);
+  StartStep wait_for_move(reactor::Instant now, const StartFacts& facts);
+  StartStep conclude_probe(reactor::Instant now, const StartFacts& facts);
+  StartStep refuse(const std::string& why) const;
   StartStep prepare(reactor::Instant now, const StartFacts& facts);
   StartStep wait_for_answer(reactor::Instant now, const StartFacts::OtherHost& other);
   StartStep wait_for_room(reactor::Instant now, const StartFacts& facts);
@@ -145,6 +178,13 @@ class Start {
   reactor::Instant until_{};  ///< time limit of the phase
   std::optional<reactor::Instant> failing_since_;
   std::optional<Reason> waits_;
+  // The last HostProbed.
+  std::string lack_;
+  bool is_forbidden_ = false;
+  std::optional<reactor::Instant> lacks_since_;
+  // The search for another host.
+  bool has_tried_to_leave_ = false, awaits_plan_ = false;
+  std::string why_it_stays_;
 };
 
 }  // namespace actors

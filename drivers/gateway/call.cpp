@@ -98,11 +98,12 @@ Call::Reply Call::answer() {
     case disk_change:
     case start:
     case define: return change_vm();
+    case destroy: return destroy_vm();
     case graphics: return open_graphics();
     case host_read:
+    case volume_lookup:
     case volume_read: return read_host(request_);
     case uuid_lookup: return find_by_uuid();
-    case volume_lookup: return find_volume();
     case volume_change: return change_volume();
     case shared_define:
     case shared_change: return change_all_hosts();

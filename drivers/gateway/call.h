@@ -2,6 +2,7 @@
 #pragma once
 
 #include "drivers/gateway/events.h"
+#include "drivers/gateway/merged_list.h"
 #include "reactor/fd.h"
 #include "reactor/task.h"
 
@@ -52,6 +53,7 @@ class Call {
   Reply read_stats();
   Message stats_call(const std::vector<const PoolVm*>& vms, std::uint32_t groups,
                      std::uint32_t flags);
+  Reply destroy_vm();
   Reply change_vm();
   reactor::Result<Claim> claim_for_vm();
   reactor::Result<Claim> claim_for_definition();
@@ -62,23 +64,73 @@ class Call {
   void restore_screens_of_device();
 
   // These are in host_calls.cpp.
-  /// None: no host is awake. Errors: refused (those that are awake lack the mount).
-  reactor::Task<reactor::Result<std::optional<HostId>>> host_for_call();
-  /// Says why the host knows nothing of this call's storage. None: it may answer.
-  reactor::Task<std::optional<reactor::Error>> why_not_ask(HostId host);
-  /// The XML of the storage pool that the call names. Empty: the host has no such pool.
-  reactor::Task<reactor::Result<std::string>> definition_of_pool(HostId host);
+  using Hosts = std::vector<HostId>;
   Reply read_host(Message call);
+  /// The hosts to ask, in their order. Empty: no host is awake. Errors: the only host that knows
+  /// cannot wake.
+  reactor::Task<reactor::Result<Hosts>> hosts_for(Message call);
+  Attempt ask_until_found(Hosts hosts, Message call);
+  Attempt ask_absent_owner(HostId host, Message call);
+  Attempt ask_for_lists(Hosts hosts, MergedList list);
+  /// Errors: refused (the host lacks the mount of the call's storage), and those of the link.
+  Attempt read_on(HostId host, Message call);
+  /// A host that takes no calls now, and has the call's object or volume.
+  std::optional<HostId> absent_owner(const Message& call) const;
+  /// Claims this host, and waits until it has caught up. An empty `host` stands for any.
+  reactor::Task<reactor::Result<HostId>> wake(HostId host);
+  Step await_backlog();
   void remember(const Message& call, const Message& reply);
   Reply find_by_uuid();
-  Reply find_volume();
-  Attempt find_volume_on(HostId host);
-  void note_volume(const HostId& host, const Message& reply);
-  reactor::Task<bool> is_on_local_devices(HostId host);
-  Reply change_volume();
-  Reply change_all_hosts();
+  /// The time for a read. It is short for a host whose libvirt may hang on a mount.
+  reactor::Duration limit_on(const HostId& host) const;
+  ObjectCalls objects_on(const HostId& host);
   Attempt ask_by_name(HostId host, Message call, std::optional<reactor::Duration> limit = {});
+
+  // These are in volume_calls.cpp. A `key` is a result of volume_of().
+  /// The hosts of the VMs that may name this local volume. They may sleep.
+  Hosts users_of(const std::string& key) const;
+  /// The hosts whose agents have reported such a local volume.
+  Hosts holders_of(const std::string& key) const;
+  /// The hosts that probably have this volume, the most likely first.
+  Hosts hosts_of_volume(const std::string& key) const;
+  /// The one host that may speak of this volume, if its VM has one of its own there.
+  std::optional<HostId> owner_of_volume(const std::string& key) const;
+  void note_volume(const HostId& host, const Message& reply, bool is_new);
+  /// Where this file of a new VM is, or is about to be made. None: no client has shown that.
+  std::optional<Shared::Volume> place_of(const std::string& file) const;
+  Reply change_volume();
+  /// An error for the client if the pool has the volume that this call would make, or may have it.
+  reactor::Task<std::optional<Message>> why_not_create();
+  /// Leaves the host for the change in `answered_by_`, unless it returns an error.
+  Reply find_host_for_change();
+  /// Says why the client may mean the volume of another host than this one. None: it does not.
+  std::optional<std::string> why_ambiguous(const HostId& host) const;
+
+  // These are in storage_state.cpp.
+  /// Says why the host knows nothing of this call's storage. None: it may answer.
+  reactor::Task<std::optional<reactor::Error>> why_not_ask(HostId host, Message call);
+  /// The name of the storage pool that the call concerns on this host. Empty: none is known.
+  reactor::Task<std::string> pool_on(HostId host, Message call);
+  /// True if all hosts share the call's storage pool, so that one host's answer is enough.
+  reactor::Task<bool> speaks_for_all(HostId host, Message call);
+  /// These let the host see the volumes that others have made: all of them, or those for this call.
   Step refresh_volumes(HostId host);
+  Step refresh_for(HostId host, Message call);
+  bool is_fresh(const HostId& host, const std::string& pool) const;
+
+  // These are in shared_calls.cpp.
+  /// A host that has answered, with its definition of the call's object. Empty: it has none.
+  struct Present {
+    HostId host;
+    std::string definition;
+  };
+  /// For each host that may have made the change, the call that takes it back.
+  using Undoing = std::vector<std::pair<HostId, std::optional<Message>>>;
+  Reply change_all_hosts();
+  /// `doubt`: why a host that is awake is not among `hosts`.
+  Reply change_each(std::vector<Present> hosts, SharedChange change,
+                    std::optional<reactor::Error> doubt);
+  Reply roll_back(Undoing undoing, HostId refuser, Fault fault);
 
   Peer& peer_;
   Events& events_;
@@ -90,6 +142,7 @@ class Call {
   std::optional<reactor::Error> outcome_{
       {reactor::Errc::refused, "the libvirt client has given up"}};
   std::optional<Exchange> exchange_;  ///< of the last ask()
+  HostId answered_by_;                ///< the last read_on()
   Stream stream_ = Stream::none;
   reactor::Fd screen_;  ///< goes to the client with the reply
   Step task_ = run();

@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "drivers/settings.h"
+
 namespace drivers::gateway {
 
 // While a VM migrates, only its end is news. The rest may also come after the core has finished.
@@ -103,6 +105,8 @@ void Events::take(const HostId& host, Message event) {
   const auto id = event.program == Program::remote ? id_for(host, event) : std::nullopt;
   if (!id) return;
   event.body.replace(0, 4, Encoder{}.number(*id).take());
+  const bool is_of_pool = subscription_of(event) == proc::connect_storage_pool_event_register_any;
+  if (is_of_pool && Decoder{std::string_view{event.body}.substr(4)}.text() == kStatePool) return;
   if (subscription_of(event) != proc::connect_domain_event_callback_register_any)
     return host == peer_.any_host() ? peer_.send(event) : void();
   const VmId vm = Decoder{std::string_view{event.body}.substr(4)}.domain().vm;

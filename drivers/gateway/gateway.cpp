@@ -44,6 +44,7 @@ void Gateway::add_client(ClientRole role, int fd) {
 
 void Gateway::poll() {
   shared_.screens.poll();
+  shared_.backlog.poll();
   for (Session& session : sessions_)
     if (!session.peer.is_gone()) session.poll();
   sessions_.remove_if([](const Session& session) { return session.peer.is_gone(); });

@@ -23,6 +23,10 @@ class Gateway {
   reactor::Result<reactor::Unit> open_screens(const std::string& folder, const std::string& group) {
     return shared_.screens.open(folder, group);
   }
+  /// Keeps the calls that hosts have missed in this folder.
+  void open_backlog(os::DiskQueue& disk, const std::string& folder) {
+    shared_.backlog.open(disk, folder);
+  }
   /// Takes a connection over.
   void add_client(ClientRole role, int fd);
   /// Does all the work. Call it at the end of each turn of the loop.

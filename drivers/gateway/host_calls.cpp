@@ -1,156 +1,182 @@
-// The calls about hosts, storage, networks, filters and secrets.
-#include <libvirt/libvirt.h>
-
+// The reads about hosts, storage, networks, filters and secrets.
+//
+// Each host has these for itself, and only some hosts may have a certain one. So lists are merged,
+// and a client hears "not found" only if no host has the object, also none that sleeps. Terraform
+// would otherwise make it again.
 #include <algorithm>
 
-#include "actors/base/text.h"
 #include "drivers/gateway/call.h"
-#include "drivers/xml/edits.h"
-#include "drivers/xml/node_text.h"
 
 namespace drivers::gateway {
 
+using reactor::Errc;
 using reactor::Unit;
 
 namespace {
 
-constexpr reactor::Duration kStorageTimeout{30'000}, kHostAnswers{120'000}, kRefreshLasts{30'000};
-constexpr std::size_t kMaxRemembered = 1'024, kMaxVolumes = 16'384;
+constexpr reactor::Duration kHostCatchesUp{10'000}, kHostWithoutMountAnswers{5'000};
+constexpr std::size_t kMaxRemembered = 1'024;
 
 // A client that only reads must not get an answer that a host would have refused to give it.
 std::string key_of(const Message& call, const Peer& peer) {
   return Encoder{}.number(peer.is_read_only() ? 1 : 0).number(call.procedure).raw(call.body).take();
 }
 
-/// "POOL/NAME", and the volume's key. That is its path, unless it is a network disk.
-std::pair<std::string, std::string> volume_in(const Message& message) {
-  Decoder in{message.body};
-  const std::string pool = in.text(), name = in.text();
-  return {pool + '/' + name, in.text()};
-}
-
-std::string pool_and_name(const Message& lookup) {
-  Decoder in{lookup.body};
-  const std::string pool = in.text();
-  in.uuid();
-  return pool + '/' + in.text();
-}
-
-/// The hosts of the VMs that may name this path or POOL/NAME.
-std::vector<HostId> hosts_that_use(const actors::ports::Broker& broker, const std::string& key) {
-  const std::string name = key.substr(key.rfind('/') + 1);
-  const std::string as_file = (key.starts_with('/') ? "'" + key : '/' + name) + "'",
-                    as_volume = "volume='" + name + "'";
-  std::vector<HostId> out;
-  for (const auto& [id, kept] : broker.definitions().all())
-    if (kept.xml.contains(as_file) || kept.xml.contains(as_volume))
-      if (const auto vm = broker.find(id)) out.push_back(vm->host);
-  return out;
-}
-
-// The host lacks the object, or has it in this state already. A shared folder is deleted only once.
-bool needs_no_change(const Message& call, const Fault& fault) {
-  constexpr auto kCodes =
-      std::to_array<std::uint32_t>({VIR_ERR_OK, VIR_ERR_OPERATION_INVALID, VIR_ERR_NO_STORAGE_POOL,
-                                    VIR_ERR_NO_NETWORK, VIR_ERR_NO_NWFILTER, VIR_ERR_NO_SECRET});
-  return call.procedure == proc::storage_pool_delete || std::ranges::count(kCodes, fault.code) > 0;
-}
-
-void set_uuid(Message& definition, const VmId& uuid) {
-  Decoder in{definition.body};
-  const std::string text = xml::replace_uuid(in.text(), uuid.text());
-  definition.body = Encoder{}.text(text).raw(in.rest()).take();
-}
-
-VmId uuid_in(const Message& reply, Object object) {
-  Decoder in{reply.body};
-  if (lookup_of(object)) in.text();  // a secret has no name
-  return in.uuid();
+// Of the hosts that say no, the client hears the one that has come nearest to the object: it has
+// it, but not active; it has the active storage pool; it has the storage pool.
+int nearness_of(const Message& no) {
+  if (no.ok()) return 4;
+  const Fault fault = fault_in(no);
+  if (fault.code == VIR_ERR_NO_STORAGE_VOL) return 3;
+  if (fault.code == VIR_ERR_OPERATION_INVALID) return 2;
+  return lacks_driver(fault) ? 0 : 1;
 }
 
 }  // namespace
 
-// Chooses an awake host that has the call's storage. A volume may be local, so the host on which it
-// was last seen comes first.
-reactor::Task<reactor::Result<std::optional<HostId>>> Call::host_for_call() {
-  std::vector<HostId> hosts;
-  const auto seen =
-      shared_.volumes.find(procedure_.object == Object::volume ? volume_in(request_).first : "");
-  if (seen != shared_.volumes.end() && broker_.uri_of(seen->second.host).ok())
-    hosts.push_back(seen->second.host);
-  if (const auto any = peer_.any_host()) hosts.push_back(*any);
-  hosts.append_range(broker_.hosts());
-  std::optional<reactor::Error> refusal;
-  for (const HostId& host : hosts) {
-    refusal = co_await why_not_ask(host);
-    if (!refusal) co_return std::optional{host};
-  }
-  if (refusal) co_return *refusal;
-  co_return std::optional<HostId>{};
-}
-
-// Such a host would call each volume deleted, and would make a new one on its own disk.
-reactor::Task<std::optional<reactor::Error>> Call::why_not_ask(HostId host) {
-  const std::vector<std::string> mounts = broker_.missing_mounts(host);
-  if (mounts.empty()) co_return std::nullopt;
-  std::string path;
-  if (procedure_.object == Object::volume) {
-    path = volume_in(request_).second;
-  } else if (procedure_.object == Object::pool) {
-    const auto definition = co_await definition_of_pool(host);
-    if (!definition.ok()) co_return definition.error();
-    for (std::string& target : xml::texts_at(definition.value(), "pool/target/path/text()"))
-      path = std::move(target);
-  } else if (procedure_.route == Route::volume_lookup) {
-    path = Decoder{request_.body}.text();
-  }
-  path += '/';
-  for (const std::string& mount : mounts)
-    if (path.starts_with(mount + '/'))
-      co_return reactor::Error{reactor::Errc::refused,
-                               host.text + " lacks its mount " + actors::in_quotes(mount) +
-                                   ", so it knows nothing of this storage; repair the mount, or "
-                                   "type `nemuri wake HOST` for a host that has it"};
-  co_return std::nullopt;
-}
-
-reactor::Task<reactor::Result<std::string>> Call::definition_of_pool(HostId host) {
-  Decoder in{request_.body};
-  const std::string name = in.text();
-  const Message call =
-      Encoder{}.text(name).uuid(in.uuid()).number(0).call(proc::storage_pool_get_xml_desc);
-  const auto reply = co_await ask_by_name(host, call, kHostAnswers);
-  if (!reply.ok()) co_return reply.error();
-  co_return reply.value().ok() ? Decoder{reply.value().body}.text() : std::string{};
-}
-
-// Only if all hosts sleep, and nobody has asked this before, a host must wake.
+// Only if all hosts sleep, and nobody has asked this before, a host must wake. A change needs a
+// real answer.
 Call::Reply Call::read_host(Message call) {
   for (const auto end = now() + kRetryFor;;) {
-    const auto chosen = co_await host_for_call();
-    if (!chosen.ok()) co_return failure(chosen.error());
-    std::optional<HostId> host = chosen.value();
-    if (!host && shared_.last_answers.contains(key_of(call, peer_)))
+    auto hosts = co_await hosts_for(call);
+    const bool all_sleep = hosts.ok() && hosts.value().empty();
+    if (all_sleep && !changes_something(procedure_.route) &&
+        shared_.last_answers.contains(key_of(call, peer_)))
       co_return shared_.last_answers.at(key_of(call, peer_));
-    if (!host) {
-      release();
-      const Claim any{Claim::Kind::host};
-      const auto grant = co_await acquire(any);
-      if (!grant.ok()) co_return failure(grant.error());
-      host = grant.value().hosts.front();
-      outcome_.reset();
-      if (const auto refusal = co_await why_not_ask(*host)) co_return failure(*refusal);
+    if (all_sleep) {
+      const auto woken = co_await wake(absent_owner(call).value_or(HostId{}));
+      if (!woken.ok()) co_return failure(woken.error());
+      hosts = co_await hosts_for(call);
     }
-    if (procedure_.route == Route::volume_read || procedure_.route == Route::volume_lookup)
-      co_await refresh_volumes(*host);
-    auto reply = co_await ask_by_name(*host, call, kHostAnswers);
+    if (!hosts.ok()) co_return failure(hosts.error());
+    auto list = MergedList::for_call(call);
+    Attempt asking =
+        list ? ask_for_lists(hosts.value(), *list) : ask_until_found(hosts.value(), call);
+    auto reply = co_await std::move(asking);
     if (reply.ok()) {
       remember(call, reply.value());
       co_return std::move(reply).value();
     }
-    if (now() >= end) co_return failure(reply.error());
+    if (now() >= end || reply.error().code == Errc::refused) co_return failure(reply.error());
     co_await wait(kRetryPause);
   }
+}
+
+reactor::Task<reactor::Result<Call::Hosts>> Call::hosts_for(Message call) {
+  co_await await_backlog();
+  const std::string key = volume_of(call);
+  if (const auto owner = owner_of_volume(key)) {
+    if (!broker_.uri_of(*owner).ok())
+      if (const auto woken = co_await wake(*owner); !woken.ok()) co_return woken.error();
+    co_return Hosts{*owner};
+  }
+  Hosts out = hosts_of_volume(key);
+  std::erase_if(out, [this](const HostId& host) { return !broker_.uri_of(host).ok(); });
+  if (const auto any = peer_.any_host()) out.push_back(*any);
+  out.append_range(broker_.hosts());
+  std::set<HostId> seen;
+  std::erase_if(out, [&seen](const HostId& host) { return !seen.insert(host).second; });
+  co_return out;
+}
+
+// A host that lacks the mount or the driver has no say. Any other error may hide the object.
+Call::Attempt Call::ask_until_found(Hosts hosts, Message call) {
+  reactor::Result<Message> no = reactor::Error{Errc::unreachable, "no host is awake"};
+  std::optional<reactor::Result<Message>> doubt;
+  for (const HostId& host : hosts) {
+    const auto reply = co_await read_on(host, call);
+    const bool has_no_say =
+        reply.ok() ? lacks_driver(fault_in(reply.value())) : reply.error().code == Errc::refused;
+    if (has_no_say) {
+      if (!no.ok()) no = reply;
+    } else if (!reply.ok()) {
+      doubt = reply;
+    } else if (!says_no(call, reply.value())) {
+      co_return reply;
+    } else {
+      if (!no.ok() || nearness_of(reply.value()) > nearness_of(no.value())) no = reply;
+      if (fault_in(reply.value()).code != VIR_ERR_NO_STORAGE_VOL || hosts.size() == 1) continue;
+      const bool is_final = co_await speaks_for_all(host, call);
+      if (is_final) co_return reply;
+    }
+  }
+  if (doubt) co_return *doubt;
+  const auto absent = no.ok() && !no.value().ok() ? absent_owner(call) : std::nullopt;
+  if (!absent || std::ranges::contains(hosts, *absent)) co_return no;
+  co_return co_await ask_absent_owner(*absent, call);
+}
+
+Call::Attempt Call::ask_absent_owner(HostId host, Message call) {
+  const auto woken = co_await wake(host);
+  if (!woken.ok())
+    co_return failure(VIR_ERR_OPERATION_FAILED,
+                      "only " + host.text + " may have this, but " + woken.error().detail);
+  co_return co_await read_on(host, call);
+}
+
+// A list wakes no host, and a host that fails costs only its own part of it.
+Call::Attempt Call::ask_for_lists(Hosts hosts, MergedList list) {
+  reactor::Result<Message> without_list = reactor::Error{Errc::unreachable, "no host is awake"};
+  bool has_list = false;
+  for (const HostId& host : hosts) {
+    auto reply = co_await read_on(host, list.question());
+    if (!reply.ok() || !reply.value().ok()) {
+      if (!without_list.ok()) without_list = std::move(reply);
+      continue;
+    }
+    list.add(reply.value());
+    const bool is_first = !std::exchange(has_list, true);
+    if (!is_first || hosts.size() == 1 || procedure_.route != Route::volume_read) continue;
+    const bool is_complete = co_await speaks_for_all(host, list.question());
+    if (is_complete) break;
+  }
+  if (has_list) co_return list.reply();
+  co_return without_list;
+}
+
+Call::Attempt Call::read_on(HostId host, Message call) {
+  if (const auto refusal = co_await why_not_ask(host, call)) co_return *refusal;
+  const Route route = procedure_of(call).route;
+  if (route == Route::volume_read || route == Route::volume_lookup)
+    co_await refresh_for(host, call);
+  auto reply = co_await ask_by_name(host, std::move(call), limit_on(host));
+  if (reply.ok() && procedure_.route == Route::volume_lookup)
+    note_volume(host, reply.value(), false);
+  answered_by_ = host;
+  co_return reply;
+}
+
+// The last report of a host may name an object that a client has removed since.
+std::optional<HostId> Call::absent_owner(const Message& call) const {
+  const std::string key = volume_of(call);
+  const ObjectName object = object_of(call);
+  Hosts hosts;
+  if (key.starts_with('/')) hosts = users_of(key);
+  if (!key.empty())
+    hosts.append_range(holders_of(key));
+  else if (object.kind == Object::pool || object.kind == Object::network)
+    hosts = broker_.hosts_with_object(object.name, object.kind == Object::pool);
+  const Hosts awake = broker_.hosts();
+  for (const HostId& host : hosts)
+    if (!std::ranges::contains(awake, host) &&
+        (!key.empty() || !shared_.backlog.concerns(host, object)))
+      return host;
+  return std::nullopt;
+}
+
+reactor::Task<reactor::Result<HostId>> Call::wake(HostId host) {
+  release();
+  const Claim claim{.kind = Claim::Kind::host, .host = std::move(host)};
+  const auto grant = co_await acquire(claim);
+  if (!grant.ok()) co_return grant.error();
+  co_await await_backlog();
+  co_return grant.value().host;
+}
+
+Call::Step Call::await_backlog() {
+  for (const auto end = now() + kHostCatchesUp; shared_.backlog.is_catching_up() && now() < end;)
+    co_await reactor::kNextPoll;
+  co_return Unit{};
 }
 
 // After its refresh, a client expects all hosts to know the new files.
@@ -179,159 +205,20 @@ Call::Reply Call::find_by_uuid() {
   co_return reply;
 }
 
-// If Terraform misses a volume, it replaces the volume and its VM. It asks by path. So one host's
-// "no" to a local path is not the answer, and the host of the volume's VM even wakes for it.
-Call::Reply Call::find_volume() {
-  const bool by_path = procedure_.object != Object::pool;
-  const std::string key = by_path ? Decoder{request_.body}.text() : pool_and_name(request_);
-  if (broker_.is_shared(key)) co_return co_await read_host(request_);
-  const std::vector<HostId> users = hosts_that_use(broker_, key);
-  std::vector<HostId> hosts = users;
-  if (shared_.volumes.contains(key)) hosts.push_back(shared_.volumes.at(key).host);
-  if (const auto any = peer_.any_host()) hosts.push_back(*any);
-  if (by_path) std::ranges::copy(broker_.hosts(), std::back_inserter(hosts));
-  std::set<HostId> asked;
-  std::optional<Message> doubt;
-  for (const HostId& host : hosts) {
-    if (!broker_.uri_of(host).ok() || !asked.insert(host).second) continue;
-    const auto reply = co_await find_volume_on(host);
-    if (reply.ok() && reply.value().ok()) co_return reply.value();
-    if (!reply.ok() && std::ranges::count(users, host) > 0) doubt = failure(reply.error());
-  }
-  if (doubt) co_return *doubt;
-  if (!by_path || users.empty() || asked.contains(users.front()))
-    co_return co_await read_host(request_);
-  const Claim claim{.kind = Claim::Kind::host, .host = users.front()};
-  const auto grant = co_await acquire(claim);
-  if (!grant.ok()) co_return failure(grant.error());
-  const auto reply = co_await find_volume_on(claim.host);
-  co_return reply.ok() ? reply.value() : failure(reply.error());
+reactor::Duration Call::limit_on(const HostId& host) const {
+  return broker_.missing_mounts(host).empty() ? kHostAnswers : kHostWithoutMountAnswers;
 }
 
-Call::Attempt Call::find_volume_on(HostId host) {
-  if (const auto refusal = co_await why_not_ask(host)) co_return *refusal;
-  co_await refresh_volumes(host);
-  auto reply = co_await ask_by_name(host, request_, kHostAnswers);
-  if (reply.ok()) note_volume(host, reply.value());
-  co_return reply;
+ObjectCalls Call::objects_on(const HostId& host) {
+  events_.listen_to(host);
+  return {shared_.loop, peer_.link_to(host), limit_on(host)};
 }
 
-// This decides which host gets a later change of the volume. So a monitor's lookup does not count.
-void Call::note_volume(const HostId& host, const Message& reply) {
-  if (peer_.role() == ClientRole::monitor) return;
-  const auto [name, path] = volume_in(reply);
-  if (!reply.ok() || !path.starts_with('/') || reply.body.size() > PATH_MAX) return;
-  if (shared_.volumes.size() >= kMaxVolumes) shared_.volumes.clear();
-  shared_.volumes[name] = shared_.volumes[path] = {host, path};
-}
-
-// A build or a deletion would format the disks of all hosts, and the client has seen only one.
-reactor::Task<bool> Call::is_on_local_devices(HostId host) {
-  std::string definition = Decoder{request_.body}.text();
-  if (procedure_.route == Route::shared_change) {
-    const auto kept = co_await definition_of_pool(host);
-    if (!kept.ok()) co_return true;
-    definition = kept.value();
-  }
-  co_return !xml::texts_at(definition, "pool/@type[.='fs' or .='disk' or .='logical' or .='zfs']")
-      .empty();
-}
-
-Call::Reply Call::change_volume() {
-  const auto chosen = co_await host_for_call();
-  if (!chosen.ok()) co_return failure(chosen.error());
-  const Claim claim{.kind = Claim::Kind::host, .host = chosen.value().value_or(HostId{})};
-  const auto grant = co_await acquire(claim);
-  if (!grant.ok()) co_return failure(grant.error());
-  const HostId host = grant.value().hosts.front();
-  if (const auto refusal = co_await why_not_ask(host)) co_return failure(*refusal);
-  co_await refresh_volumes(host);
-  Message reply = co_await forward(host);
-  if (request_.procedure == proc::storage_vol_download) co_return reply;
-  std::int64_t& seen_by_host = shared_.refreshes[host].volume_changes;
-  if (seen_by_host == shared_.volume_changes) ++seen_by_host;
-  ++shared_.volume_changes;
-  shared_.last_answers.clear();
-  if (procedure_.object == Object::pool) note_volume(host, reply);
-  co_return reply;
-}
-
-// A VM can move only to hosts that have its storage pools, networks and secrets. The first host
-// decides whether the call is valid, and gives a new object its UUID.
-Call::Reply Call::change_all_hosts() {
-  const Claim claim{Claim::Kind::all_hosts};
-  const auto grant = co_await acquire(claim);
-  if (!grant.ok()) co_return failure(grant.error());
-  std::vector<HostId> others = grant.value().hosts;
-  const HostId first = peer_.any_host().value_or(others.front());
-  std::erase(others, first);
-  bool is_local = false;
-  if (procedure_.object == Object::pool) is_local = co_await is_on_local_devices(first);
-  if (is_local)
-    co_return failure(
-        VIR_ERR_OPERATION_UNSUPPORTED,
-        "this storage pool may be on the disks of a single host; use virsh on that host");
-  Message reply = co_await forward(first);
-  shared_.last_answers.clear();
-  if (!reply.ok()) co_return reply;
-  if (procedure_.route == Route::shared_define)
-    set_uuid(request_, uuid_in(reply, procedure_.object));
-  std::string failures;
-  for (const HostId& host : others) {
-    const auto there = co_await ask_by_name(host, request_, kHostAnswers);
-    const Fault fault = fault_in(there.ok() ? there.value() : failure(there.error()));
-    if (!needs_no_change(request_, fault))
-      failures += "; not on " + host.text + ": " + actors::in_quotes(fault.text);
-  }
-  co_return failures.empty()
-      ? reply
-      : failure(VIR_ERR_OPERATION_FAILED,
-                "done on " + first.text + failures + "; repeat it with virsh there");
-}
-
-// libvirt finds a storage pool or a network by its UUID. Where people have defined it on each host,
-// only its name is the same. A definition without a UUID is meant to be new.
 Call::Attempt Call::ask_by_name(HostId host, Message call, std::optional<reactor::Duration> limit) {
-  Decoder in{call.body};
-  const bool defines = procedure_.route == Route::shared_define;
-  if (lookup_of(procedure_.object) && (!defines || call.body.contains("<uuid>"))) {
-    const std::string name = defines ? xml::name_in(in.text()) : in.text();
-    const Message lookup = Encoder{}.text(name).call(*lookup_of(procedure_.object));
-    auto found = co_await ask(host, lookup, kHostAnswers);
-    if (!found.ok() || (!found.value().ok() && !defines)) co_return found;
-    const VmId uuid = uuid_in(found.value(), procedure_.object);
-    in.uuid();
-    if (!defines) call.body = Encoder{}.text(name).uuid(uuid).raw(in.rest()).take();
-    if (defines && found.value().ok()) set_uuid(call, uuid);
-  }
-  co_return co_await ask(host, call, limit);
-}
-
-// libvirt refuses a refresh while it builds a volume. The next call then tries again. A refresh
-// also expires, because a libvirt that has restarted before its mount came has an empty list.
-Call::Step Call::refresh_volumes(HostId host) {
-  const std::int64_t changes = shared_.volume_changes;
-  const Shared::Refresh last = shared_.refreshes[host];
-  const bool is_fresh = last.volume_changes == changes && now() < last.at + kRefreshLasts;
-  if (is_fresh || peer_.is_read_only()) co_return Unit{};
-  const Message list = Encoder{}
-                           .number(1)
-                           .number(VIR_CONNECT_LIST_STORAGE_POOLS_ACTIVE)
-                           .call(proc::connect_list_all_storage_pools);
-  const reactor::Instant end = now() + kStorageTimeout;
-  const auto pools = co_await ask(host, list, kStorageTimeout);
-  if (!pools.ok() || !pools.value().ok()) co_return Unit{};
-  Decoder in{pools.value().body};
-  bool complete = broker_.missing_mounts(host).empty();
-  for (std::uint32_t left = in.number(); left > 0 && in.ok() && now() < end; --left) {
-    const Message refresh =
-        Encoder{}.text(in.text()).uuid(in.uuid()).number(0).call(proc::storage_pool_refresh);
-    const auto done = co_await ask(host, refresh, end - now());
-    if (!done.ok()) co_return Unit{};
-    complete = complete && done.value().ok();
-  }
-  if (complete) shared_.refreshes[host] = {changes, now()};
-  co_return Unit{};
+  if (!has_name(procedure_of(call).object)) co_return co_await ask(host, std::move(call), limit);
+  constexpr std::chrono::days kCopyTakes{7};  // of a volume
+  ObjectCalls there = objects_on(host);
+  co_return co_await there.ask(std::move(call), limit.value_or(kCopyTakes));
 }
 
 }  // namespace drivers::gateway

@@ -4,6 +4,7 @@
 #include <list>
 #include <set>
 
+#include "drivers/gateway/backlog.h"
 #include "drivers/gateway/directory.h"
 #include "drivers/gateway/link.h"
 #include "drivers/gateway/screens.h"
@@ -27,16 +28,19 @@ struct Shared {
   std::string pki_path;
   Directory directory{broker};
   Screens screens{loop, broker, pki_path};
+  Backlog backlog{loop, broker, pki_path};
   /// A host sees the volumes of another one only after a refresh of its storage pools.
   std::int64_t volume_changes = 1;
   struct Refresh {
     std::int64_t volume_changes = 0;  ///< that the host has seen
     reactor::Instant at{};
   };
-  std::map<HostId, Refresh> refreshes{};  ///< the last one of each host
+  /// The last one of each host and storage pool. The empty name stands for all its pools.
+  std::map<HostId, std::map<std::string, Refresh>> refreshes{};
   struct Volume {
     HostId host;
     std::string path;
+    bool is_certain = false;  ///< a client has made it there, or only VMs of that host name it
   };
   std::map<std::string, Volume>
       volumes{};  ///< where a client last found or made it; by path, and by POOL/NAME
@@ -63,6 +67,13 @@ class Peer {
   void make_read_only() { is_read_only_ = true; }
   /// True if the client is built on libvirt's own library, as all viewers are. Terraform is not.
   bool uses_libvirt_library = false;
+  struct Original {
+    HostId host;
+    std::string folder;  ///< with a slash at its end
+    reactor::Instant found_at;
+  };
+  /// Where it has last found a volume of some VM; by the volume's folder, and by "POOL/".
+  std::map<std::string, Original> originals;
 
   /// True if the client has left, breaks the protocol, or has read nothing for two minutes. Also if
   /// it has sent no more of a large message for that long.

@@ -90,9 +90,9 @@ std::map<std::uint32_t, Procedure> make_table() {
        domain_checkpoint_get_parent});
   add({vm_change, snapshot},
       {domain_revert_to_snapshot, domain_snapshot_delete, domain_checkpoint_delete});
-  add({vm_change, running_vm},
-      {domain_destroy, domain_reboot, domain_resume, domain_shutdown, domain_suspend,
-       domain_destroy_flags, domain_shutdown_flags, domain_fsfreeze, domain_fsthaw});
+  add({vm_change, running_vm}, {domain_reboot, domain_resume, domain_shutdown, domain_suspend,
+                                domain_shutdown_flags, domain_fsfreeze, domain_fsthaw});
+  add({destroy, running_vm}, {domain_destroy, domain_destroy_flags});
   add({disk_change},
       {domain_attach_device, domain_attach_device_flags, domain_update_device_flags});
   add({start}, {domain_create, domain_create_with_flags});
@@ -202,14 +202,14 @@ std::map<std::uint32_t, Procedure> make_table() {
   add({shared_define, network},
       {network_create_xml, network_define_xml, network_define_xml_flags, network_create_xml_flags});
   add({shared_define, filter}, {nwfilter_define_xml, nwfilter_define_xml_flags});
-  add({shared_define}, {secret_define_xml});
+  add({shared_define, secret}, {secret_define_xml});
   add({shared_change, pool},
       {storage_pool_create, storage_pool_build, storage_pool_destroy, storage_pool_delete,
        storage_pool_undefine, storage_pool_set_autostart});
   add({shared_change, network}, {network_create, network_destroy, network_set_autostart,
                                  network_undefine, network_update, network_set_metadata});
   add({shared_change, filter}, {nwfilter_undefine});
-  add({shared_change}, {secret_set_value, secret_undefine});
+  add({shared_change, secret}, {secret_set_value, secret_undefine});
   add({subscribe}, {connect_network_event_register_any, connect_domain_event_callback_register_any,
                     connect_storage_pool_event_register_any, connect_node_device_event_register_any,
                     connect_secret_event_register_any});
@@ -281,8 +281,8 @@ Procedure procedure_of(const Message& call) {
 
 bool changes_something(Route route) {
   using enum Route;
-  constexpr std::array kChanges{vm_change, guest_command, disk_change,   start,        define,
-                                graphics,  volume_change, shared_define, shared_change};
+  constexpr std::array kChanges{vm_change, destroy,  guest_command, disk_change,   start,
+                                define,    graphics, volume_change, shared_define, shared_change};
   return std::ranges::count(kChanges, route) > 0;
 }
 
@@ -291,13 +291,6 @@ bool opens_stream(const Message& call) {
       {proc::domain_open_console, proc::storage_vol_upload, proc::storage_vol_download,
        proc::domain_screenshot, proc::domain_open_channel});
   return std::ranges::contains(kStreams, call.procedure);
-}
-
-std::optional<std::uint32_t> lookup_of(Object object) {
-  if (object == Object::pool) return proc::storage_pool_lookup_by_name;
-  if (object == Object::network) return proc::network_lookup_by_name;
-  if (object == Object::filter) return proc::nwfilter_lookup_by_name;
-  return std::nullopt;
 }
 
 // Networks, storage pools, node devices and secrets have two kinds of events each.

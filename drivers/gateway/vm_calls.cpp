@@ -5,7 +5,6 @@
 #include <random>
 
 #include "drivers/gateway/call.h"
-#include "drivers/xml/domain_resources.h"
 #include "drivers/xml/domain_xml.h"
 #include "drivers/xml/node_text.h"
 
@@ -154,6 +153,18 @@ Call::Reply Call::read_stats() {
                                          groups == 0 || (groups & VIR_DOMAIN_STATS_STATE) != 0);
 }
 
+// During a migration, the core ends the VM while the claim waits. The host then has nothing left to
+// destroy, but the client has got what it asked for.
+Call::Reply Call::destroy_vm() {
+  const auto before = broker_.find(domain().vm);
+  Message reply = co_await change_vm();
+  const auto after = broker_.find(domain().vm);
+  const bool has_ended = before && before->active && (!after || !after->active);
+  if (reply.ok() || !has_ended) co_return reply;
+  outcome_.reset();
+  co_return Encoder{}.reply();
+}
+
 // The client's next call must see this change, so the core reads the VM before we reply.
 Call::Reply Call::change_vm() {
   if (procedure_.object == Object::running_vm)
@@ -165,9 +176,10 @@ Call::Reply Call::change_vm() {
   if (!claim.ok()) co_return failure(claim.error());
   const auto grant = co_await acquire(claim.value());
   if (!grant.ok()) co_return failure(grant.error());
-  const HostId host = grant.value().hosts.front();
+  const HostId host = grant.value().host;
   if (procedure_.route == Route::guest_command) co_return co_await forward(host);
-  if (procedure_.route != Route::vm_change) co_await refresh_volumes(host);
+  if (procedure_.route != Route::vm_change && procedure_.route != Route::destroy)
+    co_await refresh_volumes(host);
   Message reply = co_await forward(host);
   const auto refresh = broker_.refresh(host, grant.value().vm);
   for (const auto end = now() + kRefreshTimeout; !broker_.is_done(refresh) && now() < end;)
@@ -186,6 +198,7 @@ reactor::Result<actors::ports::Claim> Call::claim_for_vm() {
       return Error{Errc::refused, "the pool already has a VM with this name"};
   }
   if (procedure_.route == Route::guest_command) return Claim{Claim::Kind::guest, domain().vm};
+  if (procedure_.route == Route::destroy) return Claim{Claim::Kind::destroy, domain().vm};
   return Claim{procedure_.route == Route::start ? Claim::Kind::start : Claim::Kind::vm,
                domain().vm};
 }
@@ -198,20 +211,22 @@ reactor::Result<actors::ports::Claim> Call::claim_for_definition() {
   if (const auto why = xml::why_no_domain(given))
     return Error{Errc::refused, "this is no XML of a domain: " + *why};
   const std::string definition = xml::with_own_screens(xml::with_uuid(given, random_uuid().text()));
-  const auto facts = xml::read_domain(definition);
-  if (!facts || facts->requirements.vm == VmId{})
+  const auto facts = xml::summary_of(definition);
+  if (!facts || facts->needs.vm == VmId{})
     return Error{Errc::refused, "the domain's UUID is not valid"};
-  if (const auto fault = label_fault(facts->requirements))
+  if (const auto fault = label_fault(facts->needs))
     return Error{Errc::refused, "the VM has " + *fault};
   request_.body = Encoder{}.text(definition).raw(in.rest()).take();
   Claim out{request_.procedure == proc::domain_create_xml ? Claim::Kind::start : Claim::Kind::vm,
             {},
-            facts->requirements};
-  for (const actors::ports::Resource& file : xml::read_resources(definition)) {
-    if (const auto seen = shared_.volumes.find(file.id); seen != shared_.volumes.end())
-      out.files[seen->second.path] = seen->second.host;
-    else if (file.id.starts_with("/var/lib/libvirt/boot/virtinst-"))
-      out.files[file.id] = {};
+            facts};
+  std::vector<std::string> files = facts->state_files;  // virt-clone copies the UEFI variables
+  std::ranges::transform(facts->resources, std::back_inserter(files), &actors::ports::Resource::id);
+  for (const std::string& file : files) {
+    if (const auto volume = place_of(file))
+      out.files[volume->path] = volume->host;
+    else if (file.starts_with("/var/lib/libvirt/boot/virtinst-"))
+      out.files[file] = {};
   }
   return out;
 }

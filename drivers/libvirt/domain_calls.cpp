@@ -265,6 +265,7 @@ std::string_view doing(DomainAct act) {
     case DomainAct::switch_over: return "switching to postcopy";
     case DomainAct::set_downtime: return "setting the downtime of";
     case DomainAct::shut_down:
+    case DomainAct::kill:
     case DomainAct::switch_off: return "stopping";
     case DomainAct::pause_postcopy: break;
   }
@@ -336,8 +337,8 @@ int abort_job(virDomainPtr domain, bool paused) {
 std::string why_managed_by_others(virDomainPtr domain, DomainAct act) {
   const bool steers = act == DomainAct::abort || act == DomainAct::pause_postcopy ||
                       act == DomainAct::suspend || act == DomainAct::set_downtime;
-  const bool kills =
-      act == DomainAct::destroy || act == DomainAct::discard || act == DomainAct::switch_off;
+  const bool kills = act == DomainAct::destroy || act == DomainAct::discard ||
+                     act == DomainAct::switch_off || act == DomainAct::kill;
   if (steers || (kills && job_lock::definition_would_wait(domain))) return {};
   return why_not_ours(take_text(virDomainGetXMLDesc(domain, 0)).value_or(""));
 }
@@ -390,6 +391,7 @@ int call(virDomainPtr domain, const ActCall& wanted, bool paused) {
     case DomainAct::start: return boot(domain);
     case DomainAct::shut_down: return virDomainShutdown(domain);
     case DomainAct::switch_off:
+    case DomainAct::kill:
     case DomainAct::discard:
     case DomainAct::destroy: return virDomainDestroy(domain);
     case DomainAct::undefine: return undefine(domain);

@@ -8,7 +8,9 @@
 #include "drivers/libvirt/domain_calls.h"
 #include "drivers/libvirt/inspection.h"
 #include "drivers/libvirt/snapshot_calls.h"
+#include "drivers/libvirt/state_calls.h"
 #include "drivers/os/addresses.h"
+#include "drivers/os/log.h"
 
 namespace drivers::libvirt {
 
@@ -226,6 +228,30 @@ void Hypervisor::restore_snapshots(const HostId& host, const VmId& vm, const VmS
       std::move(done));
 }
 
+// These two calls name no VM, so that they never overtake each other (control_queue.h). Nobody
+// waits for most reads, so their errors go to the log.
+void Hypervisor::read_files(const HostId& host, const std::vector<std::string>& paths,
+                            Done<actors::ports::StateFiles> done) {
+  call<actors::ports::StateFiles>(
+      host, {}, "reading UEFI variables or TPM state", Errc::unreachable,
+      [paths](const Conn& conn) { return libvirt::read_files(conn, paths); },
+      [this, host, done = std::move(done)](const auto& files) {
+        const bool is_refused = !files.ok() && files.error().code == Errc::refused;
+        if (is_refused && refuse_files_.insert(host).second)
+          log::warn("cannot copy a VM's UEFI variables or TPM state from {}: {}", host.text,
+                    files.error().detail);
+        done(files);
+      });
+}
+
+void Hypervisor::write_files(const HostId& host, const actors::ports::StateFiles& files,
+                             std::optional<reactor::Duration> as_of, Done<Unit> done) {
+  call<Unit>(
+      host, {}, "writing UEFI variables or TPM state", Errc::outcome_unknown,
+      [files, as_of](const Conn& conn) { return libvirt::write_files(conn, files, as_of); },
+      std::move(done));
+}
+
 // Leaves out the VMs whose definitions cannot be read now, so that they do not delay the others.
 void Hypervisor::inspect(const InspectCall& call, Done<Inspection> done) {
   const auto run = [this, call](const Conn& conn) {
@@ -261,7 +287,8 @@ void Hypervisor::act(const actors::ports::ActCall& wanted, Done<Unit> done) {
   const auto job = jobs_.contains(vm) ? jobs_.at(vm) : nullptr;
   // A QEMU that waits for pages ignores SIGTERM, so libvirt needs over 10 s to destroy it. No later
   // poll can show who destroyed it, so wait for the answer.
-  const bool destroys = act == DomainAct::destroy || act == DomainAct::discard;
+  const bool destroys =
+      act == DomainAct::destroy || act == DomainAct::discard || act == DomainAct::kill;
   const auto late = destroys ? std::nullopt : std::optional{Errc::outcome_unknown};
   call<Unit>(
       host, vm, std::string{doing(act)} + " VM " + vm.text(), late,

@@ -54,6 +54,11 @@ class Hypervisor final : public actors::ports::Hypervisor {
   void restore_snapshots(const actors::HostId& host, const actors::VmId& vm,
                          const actors::ports::VmSnapshots& saved,
                          actors::ports::Done<reactor::Unit> done) override;
+  void read_files(const actors::HostId& host, const std::vector<std::string>& paths,
+                  actors::ports::Done<actors::ports::StateFiles> done) override;
+  void write_files(const actors::HostId& host, const actors::ports::StateFiles& files,
+                   std::optional<reactor::Duration> as_of,
+                   actors::ports::Done<reactor::Unit> done) override;
   void inspect(const actors::ports::InspectCall& call,
                actors::ports::Done<actors::ports::Inspection> done) override;
   void migrate(const actors::ports::MigrateCall& call,
@@ -121,6 +126,7 @@ class Hypervisor final : public actors::ports::Hypervisor {
   std::map<actors::VmId, std::shared_ptr<OwnJob>> jobs_;
   std::map<actors::HostId, EventReader> readers_;
   std::set<std::pair<actors::HostId, actors::VmId>> awaited_removals_, unannounced_changes_;
+  std::set<actors::HostId> refuse_files_;  ///< only prevents repeated lines in the log
   net::Reach reach_;
   HostConnections peers_;
   ControlQueue lane_;

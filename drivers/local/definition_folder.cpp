@@ -21,7 +21,7 @@ using reactor::Unit;
 namespace {
 
 std::optional<KeptDefinition> read_definition(const std::string& path) {
-  const auto text = reactor::read_file(path);
+  const auto text = reactor::read_file(path, DefinitionFolder::kMaxFileBytes);
   return text.ok() ? parse_definition(text.value()) : std::nullopt;
 }
 
@@ -30,7 +30,13 @@ std::string file_text(const KeptDefinition& definition) {
 }
 
 std::size_t cost_of(const KeptDefinition& definition) {
-  return std::max(definition.xml.size(), DefinitionFolder::kMinBytes);
+  std::size_t bytes = definition.xml.size();
+  for (const actors::ports::VmSnapshot& snapshot : definition.snapshots)
+    bytes += snapshot.xml.size();
+  if (definition.state)
+    for (const actors::ports::StateFile& file : definition.state->files)
+      bytes += file.content.size();
+  return std::max(bytes, DefinitionFolder::kMinBytes);
 }
 
 }  // namespace
@@ -79,8 +85,17 @@ bool DefinitionFolder::make_room(const VmId& vm, const KeptDefinition& definitio
 Result<Unit> DefinitionFolder::put(const VmId& vm, KeptDefinition definition) {
   const KeptDefinition* known = find(vm);
   const bool is_saved = known != nullptr && !unsaved_.contains(vm);
+  const auto fits = [&] {
+    return file_text(definition).size() <= kMaxFileBytes && make_room(vm, definition);
+  };
   if (is_saved && file_text(*known) == file_text(definition)) return Unit{};
-  if (!make_room(vm, definition)) {
+  if (!definition.snapshots.empty() && !fits()) {  // they matter least, and need the most room
+    log_if_new({reactor::Errc::refused, "the snapshots' metadata on " + definition.host.text +
+                                            " is too large, so nemuri keeps only the rest"});
+    definition.snapshots.clear();
+    return put(vm, std::move(definition));
+  }
+  if (!fits()) {
     const reactor::Error full{reactor::Errc::refused,
                               "the definitions of " + definition.host.text + " exceed 32 MiB"};
     log_if_new(full);

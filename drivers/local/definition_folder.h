@@ -13,6 +13,8 @@ class DefinitionFolder final : public actors::ports::Definitions {
  public:
   /// Each definition counts as at least kMinBytes, so a host has at most 2048 of them.
   static constexpr std::size_t kBytesOfHost = 32 << 20, kMinBytes = 16 << 10;
+  /// A standby gets no larger file (drivers/redis/mirror.cpp).
+  static constexpr std::size_t kMaxFileBytes = 4 << 20;
 
   /// Reads the folder, and logs damaged files. `disk` writes the files.
   DefinitionFolder(os::DiskQueue& disk, std::string folder);

@@ -14,8 +14,9 @@ namespace {
 namespace fs = std::filesystem;
 
 /// The shared files begin with one of these paths.
-constexpr std::array<std::string_view, 5> kShared{"hosts/", "secrets/agent-", "pki/revoked.json",
-                                                  "definitions/", "energy/dry-run.json"};
+constexpr std::array<std::string_view, 6> kShared{"hosts/",         "missed/",
+                                                  "secrets/agent-", "pki/revoked.json",
+                                                  "definitions/",   "energy/dry-run.json"};
 constexpr std::size_t kFilesAtOnce = 100, kMaxFileBytes = 4 << 20;
 
 // KEYS: version, digests.

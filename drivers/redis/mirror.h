@@ -1,8 +1,9 @@
 // Keeps the state folder of a standby equal to the leader's, through Redis.
 //
-// This covers the files that change while the pool runs: members, their passwords, revoked keys and
-// kept definitions. The leader writes what differs between its folder and Redis, and a standby does
-// the opposite. So it does not matter for how long either was away.
+// This covers the files that change while the pool runs: members, their passwords, revoked keys,
+// kept definitions and the calls that hosts have missed. The leader writes what differs between its
+// folder and Redis, and a standby does the opposite. So it does not matter for how long either was
+// away.
 //
 // The key `files` has a version, which changes with each write. It is missing while Redis has only
 // a part of the files. The hashes `files:digests` and `files:texts` have a field for each file.

@@ -73,6 +73,12 @@ bool good(const HostFacts& facts) {
   if (const auto& all = facts.lockless_mounts;
       all && (all->size() > HostFacts::kMaxLocklessMounts || !std::ranges::all_of(*all, is_text)))
     return false;
+  if (const auto& all = facts.storage_pools;
+      all && (all->size() > facts.objects.size() || !std::ranges::all_of(*all, is_text)))
+    return false;
+  if (const auto& all = facts.local_volumes;
+      all && (all->size() > HostFacts::kMaxLocalVolumes || !std::ranges::all_of(*all, is_text)))
+    return false;
   if (const auto& cpu = facts.cpu_power;
       cpu && !(is_text(cpu->frequency_driver) && is_text(cpu->governor) &&
                is_text(cpu->energy_preference) && is_text(cpu->idle_option) &&

@@ -126,6 +126,7 @@ struct VmModel {
   std::int64_t dirty_bytes = 0;       ///< memory that it changes per second of CPU time
   LoadModel load;
   bool has_snapshot = false;
+  bool has_tpm = false;    ///< only tests set this; a migration does not carry its state
   bool autostart = false;  ///< on every host that defines it
   std::vector<std::string> labels{};
   std::optional<actors::VmId> id{};  ///< none: see vm_id()

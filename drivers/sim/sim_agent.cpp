@@ -14,9 +14,8 @@ constexpr Duration kAckLimit{10'000};  // tools/agent/agent_settings.h
 constexpr Duration kLooks{30};         // until the host's libvirt answers its agent
 constexpr Duration kKernelRefuses{500};
 constexpr Duration kUpBefore{1'000'000};
-constexpr Duration kBoots{20'000};         // from power-on until the agent runs
-constexpr Duration kUpApart{1'000};        // difference of the uptimes of two neighbouring hosts
-constexpr const char* kShare = "/shared";  // each VM has one disk there
+constexpr Duration kBoots{20'000};   // from power-on until the agent runs
+constexpr Duration kUpApart{1'000};  // difference of the uptimes of two neighbouring hosts
 
 }  // namespace
 
@@ -217,14 +216,17 @@ void SimAgent::probe(const actors::CommandId& id, const actors::ports::Probe& pr
   actors::ports::ProbeResult result{probe.id};
   if (probe.vm)
     result.resources.push_back(
-        {.resource = {.id = kShare + ('/' + probe.vm->text()), .writable = true},
+        {.resource = disk_of(*probe.vm),
          .condition = meets(FaultKind::qemu_upgraded) ? Condition::replaced : Condition::ok,
          .backend = kShare});
   for (const actors::ports::VmUse& use : uses())
     if (use.vm == probe.vm) result.uses.push_back(use);
   const auto condition = meets(FaultKind::storage_lost) ? Condition::unavailable : Condition::ok;
   for (const actors::ports::Resource& resource : probe.resources)
-    result.resources.push_back({.resource = resource, .condition = condition, .backend = kShare});
+    if (resource.id.starts_with(kShare))
+      result.resources.push_back({.resource = resource, .condition = condition, .backend = kShare});
+    else
+      result.resources.push_back({.resource = resource, .condition = Condition::local_file});
   act(actors::agent::Say{{.host = {}, .command = id, .detail = {}, .probe = std::move(result)}});
 }
 

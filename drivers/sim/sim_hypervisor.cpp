@@ -100,6 +100,16 @@ actors::ports::VmRequirements requirements_of(const VmId& vm, const VmModel& mod
           .pins_memory = model.pins_memory ? std::optional{true} : std::nullopt};
 }
 
+actors::ports::DefinitionSummary summary_of(const VmId& vm, const VmModel& model) {
+  const bool is_left_alone = std::ranges::contains(model.labels, actors::ports::kLeaveAlone);
+  actors::ports::DefinitionSummary out{.disks = "none",
+                                       .tie = is_left_alone ? "has the label manage=no" : "",
+                                       .needs = requirements_of(vm, model),
+                                       .resources = {disk_of(vm)}};
+  if (model.has_tpm) out.state_files = {std::string{actors::ports::kTpmFolder} + vm.text()};
+  return out;
+}
+
 SimHypervisor::SimHypervisor(reactor::Scheduler& loop, World& world, sim::Migrator& migrator,
                              const Faults& faults)
     : loop_(loop), world_(world), migrator_(migrator), faults_(faults) {
@@ -295,13 +305,7 @@ void SimHypervisor::describe(const HostId& host, const VmId& vm, Done<Descriptio
     if (here && runs_here(here->state) && here->job)
       return Error{Errc::busy, "you or another program migrates it: it is left alone"};
     const Vm& it = world_.vms()[*known];
-    const bool is_left_alone = std::ranges::count(it.model.labels, actors::ports::kLeaveAlone) > 0;
-    return Description{definition_of(vm),
-                       it.snapshots,
-                       defined,
-                       {{.disks = "none",
-                         .tie = is_left_alone ? "has the label manage=no" : "",
-                         .needs = requirements_of(vm, it.model)}}};
+    return Description{definition_of(vm), it.snapshots, defined, summary_of(vm, it.model)};
   });
 }
 
@@ -312,7 +316,8 @@ void SimHypervisor::remove_snapshots(const HostId& host, const VmId& vm, const V
     if (!known || !may_change_snapshots(world_.look(place, *known)) ||
         world_.snapshots(*known) != saved)
       return Error{Errc::busy, "somebody works on the VM"};
-    world_.snapshots(*known).clear();
+    // The model has one list for all hosts. A VM that is shut off has just given it to another one.
+    if (world_.domain(place, *known)) world_.snapshots(*known).clear();
     return Unit{};
   });
 }
@@ -326,6 +331,25 @@ void SimHypervisor::restore_snapshots(const HostId& host, const VmId& vm, const 
       return Error{Errc::busy, "somebody works on the VM"};
     if (world_.domain(place, *known) || world_.vms()[*known].on.empty())
       world_.snapshots(*known) = saved;
+    return Unit{};
+  });
+}
+
+void SimHypervisor::read_files(const HostId& host, const std::vector<std::string>& paths,
+                               Done<actors::ports::StateFiles> done) {
+  ask(host, kLibvirtAnswers, std::move(done), [=, this](std::size_t place) {
+    actors::ports::StateFiles out;
+    for (const std::string& path : paths)
+      out.push_back({path, files_[place][path]});
+    return out;
+  });
+}
+
+void SimHypervisor::write_files(const HostId& host, const actors::ports::StateFiles& files,
+                                std::optional<Duration> /*as_of*/, Done<Unit> done) {
+  ask(host, kLibvirtAnswers, std::move(done), [=, this](std::size_t place) {
+    for (const auto& [path, content] : files)
+      files_[place][path] = content;
     return Unit{};
   });
 }
@@ -439,6 +463,7 @@ Result<Unit> SimHypervisor::do_act(std::size_t host, std::size_t vm,
     case DomainAct::set_downtime: return migrator_.set_downtime(vm, call.downtime);
     case DomainAct::pause_postcopy: return migrator_.pause(vm);
     case DomainAct::shut_down:
+    case DomainAct::kill:
     case DomainAct::switch_off: return stop(host, vm, call.act);
   }
   INVARIANT(false);
@@ -473,7 +498,15 @@ Result<Unit> SimHypervisor::stop(std::size_t host, std::size_t vm, DomainAct act
   using actors::ports::ShutoffReason;
   const Domain* here = world_.domain(host, vm);
   if (!here) return Error{Errc::refused, "domain is not running"};
-  if (act == DomainAct::switch_off) {
+  const auto has_arrived_on = [&](std::size_t other) {
+    return other != host && runs_here(world_.domain(other, vm)->state);
+  };
+  if (act == DomainAct::kill && std::ranges::any_of(world_.vms()[vm].on, has_arrived_on)) {
+    world_.end(host, vm,
+               ShutoffReason::destroyed);  // only the rest on the source; the guest goes on
+    return Unit{};
+  }
+  if (act != DomainAct::shut_down) {
     end_guest(host, vm, ShutoffReason::destroyed);
     return Unit{};
   }

@@ -17,6 +17,7 @@ namespace drivers::sim {
 /// The XML of a simulated VM.
 std::string definition_of(const VmId& vm);
 actors::ports::VmRequirements requirements_of(const VmId& vm, const VmModel& model);
+actors::ports::DefinitionSummary summary_of(const VmId& vm, const VmModel& model);
 
 class SimHypervisor final : public actors::ports::Hypervisor, private WorldListener {
  public:
@@ -33,6 +34,8 @@ class SimHypervisor final : public actors::ports::Hypervisor, private WorldListe
   void reset(std::size_t host);
   /// The host reports a newer QEMU from its next connection on.
   void upgrade_qemu(std::size_t host) { upgraded_.insert(host); }
+  /// The contents of the files with TPM state on this host, by their paths.
+  std::map<std::string, std::string>& files_on(std::size_t host) { return files_[host]; }
   /// True if events of this host reach the controller now.
   bool is_heard(std::size_t host) const { return connected_.contains(host) && answers(host); }
   /// True if the host's address answers a ping now.
@@ -56,6 +59,11 @@ class SimHypervisor final : public actors::ports::Hypervisor, private WorldListe
   void restore_snapshots(const HostId& host, const VmId& vm,
                          const actors::ports::VmSnapshots& saved,
                          actors::ports::Done<reactor::Unit> done) override;
+  void read_files(const HostId& host, const std::vector<std::string>& paths,
+                  actors::ports::Done<actors::ports::StateFiles> done) override;
+  void write_files(const HostId& host, const actors::ports::StateFiles& files,
+                   std::optional<reactor::Duration> as_of,
+                   actors::ports::Done<reactor::Unit> done) override;
   void inspect(const actors::ports::InspectCall& call,
                actors::ports::Done<actors::ports::Inspection> done) override;
   void migrate(const actors::ports::MigrateCall& call,
@@ -110,6 +118,7 @@ class SimHypervisor final : public actors::ports::Hypervisor, private WorldListe
   std::set<std::size_t> wanted_, connected_, upgraded_;
   /// Events delayed while the network is down. TCP delivers them if it returns in time.
   std::map<std::size_t, std::vector<Event>> delayed_;
+  std::map<std::size_t, std::map<std::string, std::string>> files_;  ///< by host
   struct Call {
     std::size_t source;
     actors::ports::Done<reactor::Unit> done;

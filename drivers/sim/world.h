@@ -138,6 +138,12 @@ struct Totals {
 /// "00000000-0000-4000-8000-000000000001".
 VmId vm_id(std::size_t place);
 
+/// The storage that all hosts share. Each VM has one disk there.
+inline constexpr const char* kShare = "/shared";
+inline actors::ports::Resource disk_of(const VmId& vm) {
+  return {.id = kShare + ('/' + vm.text()), .writable = true};
+}
+
 /// Gets the events of all hosts. The simulated hypervisor, the agents and the checker listen.
 class WorldListener {
  public:

@@ -7,6 +7,7 @@
 #include <set>
 
 #include "actors/base/text.h"
+#include "actors/ports/definitions.h"
 #include "drivers/xml/amounts.h"
 #include "drivers/xml/node_text.h"
 
@@ -177,7 +178,10 @@ std::vector<Resource> read_images(std::string_view xml) {
 std::vector<Resource> read_resources(std::string_view xml) {
   pugi::xml_document document;
   document.load_buffer(xml.data(), xml.size());
-  const xml_node domain = document.child("domain");
+  return read_resources(document.child("domain"));
+}
+
+std::vector<Resource> read_resources(xml_node domain) {
   expand_short_forms(domain);
   std::set<Resource> found = images_of(domain);
   for (const Reference& reference : kReferences)
@@ -220,7 +224,7 @@ std::optional<std::string> read_tpm_state(std::string_view xml) {
   const xml_node backend = domain.select_node("devices/tpm/backend[@type='emulator']").node();
   if (!backend) return std::nullopt;
   if (const auto path = backend.child("source").attribute("path")) return path.value();
-  return std::string{"/var/lib/libvirt/swtpm/"} + domain.child_value("uuid");
+  return std::string{actors::ports::kTpmFolder} + domain.child_value("uuid");
 }
 
 Consoles read_consoles(std::string_view xml) {

@@ -3,11 +3,17 @@
 
 #include "actors/ports/probe.h"
 
+namespace pugi {
+class xml_node;
+}
+
 namespace drivers::xml {
 
 /// Returns disks with their backing chains, networks, firmware and all else that a target must
 /// have: sorted, and each once. Only the XML of a running domain lists all backing files.
 std::vector<actors::ports::Resource> read_resources(std::string_view xml);
+/// The same for a parsed <domain>. This adds what libvirt's parser would add.
+std::vector<actors::ports::Resource> read_resources(pugi::xml_node domain);
 
 /// Returns the memory file of an external snapshot. A revert needs it.
 std::vector<actors::ports::Resource> read_snapshot_resources(std::string_view xml);

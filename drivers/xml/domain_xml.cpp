@@ -15,6 +15,7 @@
 #include "drivers/xml/domain_resources.h"
 #include "drivers/xml/labels_xml.h"
 #include "drivers/xml/node_text.h"
+#include "drivers/xml/state_xml.h"
 
 namespace drivers::xml {
 
@@ -252,26 +253,13 @@ std::optional<GuestCpu> read_cpu(const xml_node& domain, const VmRequirements& r
 }
 
 // The agent of a host that returns starts a VM with `manage=no` without asking the controller.
-std::string tie_of(std::string_view xml, const actors::ports::VmRequirements& needs) {
-  const auto has = [&](const char* tag) { return xml.contains(tag); };
+std::string tie_of(const actors::ports::VmRequirements& needs) {
   if (std::ranges::count(needs.labels, actors::ports::kLeaveAlone) > 0)
     return "has the label manage=no, so its old host may start it by itself";
-  if (has("<tpm")) return "has TPM state on that host, without which encrypted disks stay locked";
-  if (has("<nvram")) return "has UEFI variables on that host, such as its boot entries";
   if (const auto fault = label_fault(needs)) return "has " + *fault;
   for (const actors::ports::Blocker& blocker : needs.blockers)
     if (!allows_precopy(blocker.kind)) return "is bound to that host: " + blocker.what;
   return {};
-}
-
-// Older libvirt has the path of the UEFI variables as text, and newer libvirt also as <source>.
-std::vector<std::string> state_files_of(std::string_view xml, const xml_node& domain) {
-  const xml_node nvram = domain.child("os").child("nvram");
-  std::vector<std::string> out{nvram.child_value(), nvram.child("source").attribute("file").value(),
-                               read_tpm_state(xml).value_or("")};
-  std::erase_if(out, [](const std::string& path) { return !path.starts_with('/'); });
-  actors::clean_texts(out);
-  return out;
 }
 
 /// The element that gives the domain its UUID. Null: libvirt would choose one. An empty <uuid>, as
@@ -281,15 +269,8 @@ xml_node uuid_element_of(const xml_node& domain) {
   return domain.select_node("sysinfo[@type='smbios']/system/entry[@name='uuid'][text()]").node();
 }
 
-// libvirt allows capitals, and any number of hyphens and spaces between the digits.
 std::optional<actors::VmId> uuid_of(const xml_node& domain) {
-  constexpr std::size_t kDigits = 32;
-  std::string text = lower_case(uuid_element_of(domain).child_value());
-  std::erase_if(text, [](unsigned char c) { return c == '-' || std::isspace(c) != 0; });
-  if (text.size() != kDigits) return std::nullopt;
-  for (const std::size_t hyphen : {8U, 13U, 18U, 23U})
-    text.insert(hyphen, 1, '-');
-  return actors::VmId::parse(text);
+  return read_uuid(uuid_element_of(domain).child_value());
 }
 
 /// Parses the XML into `document`. Returns why it is no domain; none: it is one.
@@ -310,6 +291,16 @@ std::optional<std::string> load_domain(pugi::xml_document& document, std::string
 }
 
 }  // namespace
+
+std::optional<actors::VmId> read_uuid(const std::string& given) {
+  constexpr std::size_t kDigits = 32;
+  std::string text = lower_case(given);
+  std::erase_if(text, [](unsigned char c) { return c == '-' || std::isspace(c) != 0; });
+  if (text.size() != kDigits) return std::nullopt;
+  for (const std::size_t hyphen : {8U, 13U, 18U, 23U})
+    text.insert(hyphen, 1, '-');
+  return actors::VmId::parse(text);
+}
 
 std::optional<std::string> why_no_domain(std::string_view xml) {
   pugi::xml_document document;
@@ -373,9 +364,16 @@ std::optional<actors::ports::DefinitionSummary> summary_of(std::string_view xml)
   std::string disks;
   for (const pugi::xpath_node& source : sources)
     disks += (disks.empty() ? "" : " ") + actors::shell_word(source.attribute().value());
-  return {{disks.empty() ? "none" : actors::clean(disks, 4'000),
-           actors::clean(tie_of(xml, facts->requirements)), digest_of(disks), facts->requirements,
-           facts->vcpus, state_files_of(xml, document.child("domain"))}};
+  actors::ports::DefinitionSummary out{
+      .disks = disks.empty() ? "none" : actors::clean(disks, 4'000),
+      .tie = actors::clean(tie_of(facts->requirements)),
+      .disks_digest = digest_of(disks),
+      .needs = facts->requirements,
+      .vcpus = facts->vcpus,
+      .resources = read_resources(document.child("domain"))};
+  for (const std::string& file : read_state_files(document.child("domain"), facts->requirements.vm))
+    (is_in_libvirts_folders(file) ? out.state_files : out.foreign_files).push_back(file);
+  return out;
 }
 
 }  // namespace drivers::xml

@@ -37,4 +37,8 @@ std::optional<std::string> other_manager(std::string_view xml);
 /// Adds this UUID to the XML of a domain that has none.
 std::string with_uuid(const std::string& xml, const std::string& uuid);
 
+/// Reads a UUID as libvirt does, which allows capitals, and any hyphens and spaces between the
+/// digits.
+std::optional<actors::VmId> read_uuid(const std::string& given);
+
 }  // namespace drivers::xml

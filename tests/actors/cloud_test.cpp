@@ -288,7 +288,7 @@ TEST_CASE("cloud: a VM that is placed just before the cordon keeps its host awak
 
 TEST_CASE("cloud: nemuri refuses at once to stop its VMs") {
   const World world = packed_world();
-  CHECK(why_not_stop(world.pool(), vm_id("a")).starts_with("the VM belongs to the cloud"));
+  CHECK(why_not_stop(world.pool(), vm_id("a"), false).starts_with("the VM belongs to the cloud"));
 }
 
 TEST_CASE("cloud: a host with a duty stays awake and open") {

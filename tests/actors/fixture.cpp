@@ -251,9 +251,11 @@ void World::run_without_controller(Duration time) {
 void World::give(Input input) {
   const auto* asked = std::get_if<input::CreateAsked>(&input);
   if (!asked) return run_->controller.value().command(std::move(input));
-  sim().add_vm(asked->vm, {.name = asked->name, .memory = asked->memory});
+  const drivers::sim::VmModel model{.name = asked->name, .memory = asked->memory};
+  sim().add_vm(asked->vm, model);
   run_->controller.value().keep_definition(
-      asked->vm, "<domain><uuid>" + asked->vm.text() + "</uuid></domain>");
+      drivers::sim::summary_of(asked->vm, model),
+      "<domain><uuid>" + asked->vm.text() + "</uuid></domain>");
   run_->controller.value().command(*asked);
 }
 

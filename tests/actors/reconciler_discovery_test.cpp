@@ -62,6 +62,8 @@ class DiscoveryFixture {
       if (const auto* inspection = std::get_if<effect::Inspection>(&effect);
           inspection && inspection->call.host == kHost)
         answers_.emplace_back(input::Inspected{kHost, synced()});
+      if (const auto* check = std::get_if<effect::CheckStart>(&effect))
+        answers_.emplace_back(input::StartChecked{check->host, check->vm});
       const auto* at = std::get_if<effect::Act>(&effect);
       if (at && at->act == ports::DomainAct::suspend) there[at->host] = ports::DomainState::paused;
       if (at && at->act == ports::DomainAct::start) ++starts;

@@ -329,19 +329,22 @@ TEST_CASE("manual: the answer to a start is lost: that is no failure, unless it 
   world.check_replays();
 }
 
-TEST_CASE("manual: a VM on a host in maintenance is not started") {
+TEST_CASE("manual: a VM that cannot leave its host in maintenance is not started") {
   World world = with_active_vm();
   world.shut_off("a");
   world.run(1s);
   world.give(input::MaintenanceAsked{{"s1"}, true});
   world.run(1s);
-  const Json off = status(world)["shut_off"][0];
-  CHECK_FALSE(off.contains("start"));
-  CHECK(off["why_not"].get<std::string>().contains("is in maintenance"));
-  world.give(input::StartAsked{vm_id("a"), {"s1"}});  // asked for just before
+  world.give(input::StartAsked{vm_id("a"), {"s1"}});  // this world keeps no definitions
   world.run(5s);
   CHECK(world.count("a", ReasonCode::not_started) == 1);
   CHECK(world.acts(ports::DomainAct::start) == 0);
+
+  world.give(input::InhibitAsked{{{.name = "pause"}, Inhibit::pause}});
+  world.run(1s);
+  const Json off = status(world)["shut_off"][0];
+  CHECK_FALSE(off.contains("start"));
+  CHECK(off["why_not"].get<std::string>().contains("is in maintenance"));
 }
 
 TEST_CASE("manual: an operator starts many VMs at once: libvirt gets one after the other") {

@@ -153,11 +153,11 @@ TEST_CASE("stop: if libvirt refuses, the VM may move again at once") {
   CHECK(world.place("a") == "h2");
 }
 
-TEST_CASE("stop: a VM that migrates is not touched") {
+TEST_CASE("stop: a VM that migrates gets no shutdown") {
   World world = small_hosts(2);
   world.give(input::MoveAsked{vm_id("a"), {"h2"}});
   REQUIRE(world.run_until([&] { return world.vm_state("a") == VmState::moving; }));
-  world.give(input::StopAsked{vm_id("a"), true});
+  world.give(input::StopAsked{vm_id("a"), false});
   world.run(1min);
   CHECK(world.effects<effect::Act>().empty());
 }

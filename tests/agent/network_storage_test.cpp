@@ -73,6 +73,20 @@ TEST_CASE_FIXTURE(Proc, "mount watch: a shared mount is lost while it is gone, o
   CHECK(comes_to(watch, {{"/srv/vms", "No such file or directory"}}));
 }
 
+TEST_CASE_FIXTURE(Proc, "mount watch: a shared mount of fstab is lost if it has never come") {
+  write("1/root/etc/fstab",
+        "# nas:/old /srv/old nfs defaults\r\n"
+        "/dev/sdb1 /srv/local ext4 defaults 0 0\n\n"
+        "nas:/vms\t/srv/vms/\tnfs4\tdefaults,_netdev\t0 0\n"
+        "nas:/iso /srv/iso nfs ro,noauto");
+  write("1/root/srv/vms/disk", "");
+  mount("");
+  MountWatch watch{settings()};
+  CHECK(comes_to(watch, {{"/srv/vms", "fstab names it, but it is not mounted"}}));
+  mount(kVms);
+  CHECK(comes_to(watch, {}));
+}
+
 TEST_CASE_FIXTURE(Proc, "lockless mounts: NFSv3 and local locks count, unless they are read-only") {
   mount(
       "40 21 0:40 / /v4 rw - nfs4 nas:/a rw,vers=4.2,local_lock=none\n"

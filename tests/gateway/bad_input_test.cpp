@@ -179,8 +179,7 @@ TEST_CASE_FIXTURE(Socket, "gateway: downloads that the client never finishes hol
   client.read();
   for (Message download{proc::storage_vol_download}; download.serial < 100; ++download.serial) {
     REQUIRE_FALSE(call(download));
-    if (download.serial == 0) answer(host.read().value(), "");  // the refresh finds no pools
-    const Message asked = host.read().value();
+    const Message asked = host_gets(proc::storage_vol_download);
     answer(asked, "");
     REQUIRE(client.read().value().ok());
     host.write(Message{asked.procedure, "", Type::stream, Status::more, asked.serial}.bytes());
@@ -192,7 +191,7 @@ TEST_CASE_FIXTURE(Socket, "gateway: downloads that the client never finishes hol
 
 TEST_CASE_FIXTURE(Socket, "gateway: a stream that begins before its reply reaches the client") {
   answer(reaches_host({proc::storage_vol_download}), "");  // the refresh finds no pools
-  const Message asked = host.read().value();
+  const Message asked = host_gets(proc::storage_vol_download);
   for (const char* data : {"data", ""})
     host.write(Message{asked.procedure, data, Type::stream, Status::more, asked.serial}.bytes());
   run();
@@ -215,7 +214,7 @@ TEST_CASE_FIXTURE(Socket, "gateway: a host without its mount says nothing of the
       Encoder{}.text("vms").text("db").text("/srv/vms/db").call(proc::storage_vol_delete);
   CHECK(refusal_of(deletion).text.contains("h1 lacks its mount"));
   const Message beside = Encoder{}.text("/srv/vms2/db.qcow2").call(proc::storage_vol_lookup_by_key);
-  CHECK(reaches_host(beside).procedure == proc::connect_list_all_storage_pools);
+  CHECK(reaches_host(beside).procedure == proc::storage_pool_lookup_by_target_path);
 }
 
 TEST_CASE_FIXTURE(Socket, "gateway: the VM of a failed host is active, but not running") {

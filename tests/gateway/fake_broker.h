@@ -19,6 +19,11 @@ struct FakeBroker final : actors::ports::Broker {
   }
   const actors::ports::Definitions& definitions() const override { return kept; }
   std::vector<actors::HostId> hosts() const override { return awake; }
+  std::vector<actors::HostId> all_hosts() const override { return {{"h1"}, {"h2"}}; }
+  std::vector<actors::HostId> hosts_with_object(const std::string&, bool) const override {
+    return {};
+  }
+  std::vector<actors::HostId> hosts_with_volume(const std::string&) const override { return {}; }
   reactor::Result<std::string> uri_of(const actors::HostId& host) const override {
     if (host.text == "h1" && !uri.empty()) return uri;
     return reactor::Error{reactor::Errc::unreachable, host.text + " is asleep"};
@@ -28,7 +33,7 @@ struct FakeBroker final : actors::ports::Broker {
   std::optional<std::string> object_name(const std::string&) const override { return {}; }
   Ticket claim(actors::ports::Claim) override { return ++claims; }
   std::optional<reactor::Result<actors::ports::Grant>> poll(Ticket) override {
-    return actors::ports::Grant{all[0].id, hosts()};
+    return actors::ports::Grant{all[0].id, {"h1"}};
   }
   void release(Ticket, std::optional<reactor::Error> error) override {
     outcomes.push_back(std::move(error));

@@ -63,6 +63,13 @@ struct Socket {
     host.write(Message{asked.procedure, body, Type::reply, Status::ok, asked.serial}.bytes());
     run();
   }
+  /// Answers all other calls without data, until h1 gets this one.
+  Message host_gets(std::uint32_t procedure) {
+    Message asked = host.read().value();
+    for (; asked.procedure != procedure; asked = host.read().value())
+      answer(asked, "");
+    return asked;
+  }
   bool lists() { return Decoder{call({proc::connect_num_of_domains}).value().body}.number() == 1; }
 
   TempFolder folder;

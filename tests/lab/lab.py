@@ -99,7 +99,7 @@ class Lab(RunningLab):
         """Awake hosts, new guests on h1, no other domain, and a pool that no controller has seen."""
         for host in self.names:
             self("wake", host)
-        for folder in ("redis", "definitions"):
+        for folder in ("redis", "definitions", "missed"):
             shutil.rmtree(f"{self.folder}/nemuri/{folder}", ignore_errors=True)
         for host in self.names:
             for name in self("in", host, "virsh", "-q", "list", "--name", "--all").split():

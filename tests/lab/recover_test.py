@@ -240,7 +240,6 @@ class Recover(PoolTest):
         self.controller.command("stop", "--now", "vm0")
         self.recover("vm0", says="runs nowhere")
         self.controller.command("maintenance", host)
-        self.recover(host, "--yes")
         for vm in ("vm0", "template"):
             self.assertEqual(self.states(vm), {other: "shut off"})
         self.controller.command("start", "vm0")

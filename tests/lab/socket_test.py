@@ -78,10 +78,14 @@ class Socket(ToolsTest):
         self.pool("desc a --live --config changed")
         self.assertEqual(self.virsh("h2", "desc", "a", "--config"), "changed")
 
+        self.nemuri("inhibit", "h3")
+        self.virsh("h3", "define", self.file("c.xml", tiny_vm("c")))
+        until(lambda: "c" in self.pool("list --all --name").split(), 30, "nemuri knows c")
+        self.nemuri("inhibit", "--end", "h3")
         self.is_off("h3")
         self.lab.let_wakes_fail("h3")
-        waits = self.spawn("virsh", "pool-autostart", "shared", stderr=subprocess.DEVNULL)
-        until(lambda: self.inhibitors("lab"), 30, "the call waits for h3")
+        waits = self.spawn("virsh", "autostart", "c", stderr=subprocess.DEVNULL)
+        until(lambda: self.inhibitors("c"), 30, "the call waits for h3")
         self.controller.end(signal.SIGKILL)
         self.assertEqual(waits.wait(30), 1)
         self.lab.let_wakes_fail("h3", False)
@@ -93,8 +97,8 @@ class Socket(ToolsTest):
         self.addCleanup(self.lab, "start-libvirtd", "h2")
         self.assertRaisesRegex(libvirt.libvirtError, "h2", pool.lookupByName("a").suspend)
         pool.defineXML(tiny_vm("b")).create()
-        self.assertEqual(sorted(vm.name() for vm, _ in pool.getAllDomainStats()), ["a", "b"])
-        until(lambda: not self.inhibitors("lab"), 60, "the inhibitor of the lost call ends")
+        self.assertEqual(sorted(vm.name() for vm, _ in pool.getAllDomainStats()), ["a", "b", "c"])
+        until(lambda: not self.inhibitors("c"), 60, "the inhibitor of the lost call ends")
 
     def test_volumes_secrets_and_consoles(self):
         self.begin()

@@ -90,13 +90,13 @@ TEST_CASE_FIXTURE(
   DefinitionFolder all{disk, temp.file("definitions")};
   const auto large = [](const char* host) {
     return KeptDefinition{.host = {host},
-                          .xml = std::string(DefinitionFolder::kBytesOfHost / 2, ' ')};
+                          .xml = std::string(DefinitionFolder::kBytesOfHost / 16, ' ')};
   };
   KeptDefinition deleted = large("h1");
   deleted.gone_at = reactor::Duration{1};
   CHECK(all.put({1, 1}, deleted).ok());
-  CHECK(all.put({1, 2}, large("h1")).ok());
-  CHECK(all.put({1, 3}, large("h1")).ok());
+  for (std::uint64_t vm = 0; vm < 16; ++vm)
+    CHECK(all.put({2, vm}, large("h1")).ok());
   CHECK(all.find({1, 1}) == nullptr);
   CHECK_FALSE(all.put({1, 4}, from_host("h1", {1, 4})).ok());
   CHECK(all.put({1, 4}, from_host("h2", {1, 4})).ok());
@@ -120,17 +120,51 @@ TEST_CASE("definitions: the summary names the disks, and what stays on the host"
          "<source protocol='rbd' name='pool/b'><host name='ceph'/></source></disk></devices>");
   CHECK(plain.disks == "'/srv/a b' pool/b ceph");
   CHECK(plain.tie == "");
-  CHECK(of("<os><nvram>/var/lib/x</nvram></os>").tie.starts_with("has UEFI"));
-  CHECK(of("<devices><tpm><backend type='emulator'/></tpm></devices>").tie.starts_with("has TPM"));
   CHECK(plain.state_files.empty());
-  CHECK(of("<os><nvram type='file'><source file='/var/lib/x'/></nvram></os><devices><tpm>"
-           "<backend type='emulator'/></tpm></devices>")
-            .state_files ==
-        std::vector<std::string>{"/var/lib/x", "/var/lib/libvirt/swtpm/" + plain.needs.vm.text()});
-  CHECK(of("<os><nvram>/var/lib/x</nvram></os>").state_files ==
-        std::vector<std::string>{"/var/lib/x"});
   CHECK(of("<metadata><n:labels xmlns:n='urn:nemuri'>manage=no</n:labels></metadata>")
             .tie.starts_with("has the label"));
+}
+
+TEST_CASE("definitions: nemuri copies only the state files in libvirt's own folders") {
+  using Paths = std::vector<std::string>;
+  const auto of = [](const std::string& more) { return from_host("h1", {1, 1}, more).summary; };
+  const std::string vars = "/var/lib/libvirt/qemu/nvram/my vm_VARS.fd",
+                    tpm = "/var/lib/libvirt/swtpm/" + VmId{1, 1}.text();
+  const DefinitionSummary both =
+      of("<os><nvram type='file'><source file='" + vars +
+         "'/></nvram></os><devices><tpm><backend type='emulator'/></tpm></devices>");
+  CHECK(both.state_files == Paths{vars, tpm + "/tpm2/tpm2-00.permall"});
+  CHECK(both.tie == "");
+  CHECK(of("<os firmware='efi'/>").state_files == Paths{"/var/lib/libvirt/qemu/nvram/web_VARS.fd"});
+  CHECK_FALSE(of("<os firmware='efi'><loader stateless='yes'/></os>").has_state());
+  CHECK(of("<devices><tpm><backend type='emulator' version='1.2'/></tpm></devices>").state_files ==
+        Paths{tpm + "/tpm1.2/tpm-00.permall"});
+  for (const std::string& path :
+       Paths{"/etc/shadow", "/var/lib/libvirt/qemu/nvram/../../../x",
+             "/var/lib/libvirt/qemu/nvram/..", tpm + "/../x", "/var/lib/libvirt/swtpm/short"}) {
+    const DefinitionSummary odd = of("<os><nvram>" + path + "</nvram></os>");
+    CHECK(odd.state_files.empty());
+    CHECK(odd.foreign_files == Paths{path});
+  }
+}
+
+TEST_CASE_FIXTURE(Disk, "definitions: the copy of the state files and the snapshots are stored") {
+  const TempFolder temp;
+  const VmId vm{1, 1};
+  KeptDefinition kept =
+      from_host("h1", vm, "<os><nvram>/var/lib/libvirt/qemu/nvram/web.fd</nvram></os>");
+  kept.state = {{{kept.summary.state_files.at(0), "1F8B"}}, reactor::Duration{7}};
+  kept.snapshots = {{SnapshotKind::snapshot, "first", "<domainsnapshot>\n</domainsnapshot>"}};
+  {
+    DefinitionFolder definitions{disk, temp.file("definitions")};
+    REQUIRE(definitions.put(vm, kept).ok());
+    drain();
+  }
+  const DefinitionFolder next{disk, temp.file("definitions")};
+  REQUIRE(next.find(vm) != nullptr);
+  CHECK(next.find(vm)->has_state_copy());
+  CHECK(next.find(vm)->state.value().files == kept.state->files);
+  CHECK(next.find(vm)->snapshots == kept.snapshots);
 }
 
 }  // namespace definition_folder

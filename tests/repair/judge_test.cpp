@@ -211,11 +211,11 @@ TEST_CASE("recover: definitions") {
        {kOff, with(&Copy::old, on("h3", shut_off))},
        "undefine h3, define h3<h1, undefine h1",
        kOnH3},
-      {"maintenance", {kOff}, "define free<h1, undefine h1", {}, kLeavesH1},
+      {"maintenance", {kOff}, "check_target free<h1, define free<h1, undefine h1", {}, kLeavesH1},
       {"maintenance, saved", {with(&Copy::saved, kOff)}, "no: saved memory", {}, kLeavesH1},
       {"maintenance, snapshots",
        {with(&Copy::has_snapshots, kOff)},
-       "no: snapshots",
+       "check_target free<h1, define free<h1, move_snapshots free<h1, undefine h1",
        {},
        kLeavesH1},
   });
@@ -245,8 +245,8 @@ TEST_CASE("recover: the VMs of a dead host") {
        "no: several definitions",
        {},
        of_dead_host(false)},
-      {"UEFI", {}, "no: because it has UEFI", {}, of_dead_host(true, "has UEFI")},
-      {"UEFI, restored", {}, "create h3", kOnH3, of_dead_host(true, "has UEFI")},
+      {"a tie", {}, "no: because it has a GPU", {}, of_dead_host(true, "has a GPU")},
+      {"a tie, and a host", {}, "create h3", kOnH3, of_dead_host(true, "has a GPU")},
       {"no room", {}, "no: fits on no host", {}, full},
       {"no huge pages",
        {},
@@ -259,9 +259,43 @@ TEST_CASE("recover: the VMs of a dead host") {
   });
 }
 
-TEST_CASE("recover: a VM with UEFI and a TPM leaves its host by the advice that it gets") {
-  const DefinitionSummary tied{
-      .disks = "a", .tie = "has TPM state", .state_files = {"/nvram/my vm.fd", "/swtpm/1"}};
+TEST_CASE("recover: a VM takes its UEFI variables, TPM state and snapshots along") {
+  const DefinitionSummary sealed{.disks = "a", .state_files = {"/var/lib/libvirt/swtpm/1"}};
+  Copy off = with(&Copy::has_snapshots, kOff);
+  off.definition = sealed;
+  const auto dead = [&](std::optional<Duration> age, bool is_failover) -> Edit {
+    return [=](VmFacts& vm) {
+      of_dead_host(true)(vm);
+      vm.kept = sealed;
+      vm.state_age = age;
+      vm.kept_snapshots = true;
+      vm.is_failover = is_failover;
+    };
+  };
+  const Duration hour{3'600'000};
+  check({
+      {"its host is emptied",
+       {off},
+       "check_target free<h1, copy_files free<h1, define free<h1, move_snapshots free<h1, undefine "
+       "h1, wipe_files h1",
+       {},
+       kLeavesH1},
+      {"its host is dead",
+       {},
+       "copy_files free, create free, move_snapshots free",
+       {},
+       dead(hour, false)},
+      {"no operator reads the plan", {}, "no: type `nemuri recover dead`", {}, dead(hour, true)},
+      {"there is no copy",
+       {},
+       "no: Restore /var/lib/libvirt/swtpm/1 from your backup",
+       {},
+       dead({}, false)},
+  });
+}
+
+TEST_CASE("recover: a VM with state files in other folders leaves by the advice that it gets") {
+  const DefinitionSummary tied{.disks = "a", .foreign_files = {"/nvram/my vm.fd", "/swtpm/1"}};
   Copy off = kOff;
   off.definition = tied;
   const Edit dead = [&](VmFacts& vm) {

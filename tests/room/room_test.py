@@ -6,13 +6,14 @@ Both get the same packages.
 """
 import contextlib
 import json
+import os
 import re
 import subprocess
 import tempfile
 import time
 import unittest
 
-from story import HOSTS, ROOM_TOOL, Story, on, quick_start, room, soon, status, together
+from story import HOSTS, ROOM_TOOL, Story, on, quick_start, room, run, sealing_guest, soon, status, together
 
 # The machines are emulated, and about twenty times slower than real ones. The test does not wait ten minutes for a person.
 SETTINGS = """
@@ -21,6 +22,9 @@ libvirt: {call_timeout: 1m}
 power: {manual_grace: 30s}
 alert: {command: [sh, -c, 'cat >>/var/lib/nemuri/alerts']}
 """
+
+
+IMAGES = "/var/lib/libvirt/images"
 
 
 def boot_ids():
@@ -171,6 +175,33 @@ class Room(Story):
         self.runs_well_on("srv2")
         on("srv1", set_cores.format(4) + "; nemuri inhibit --end srv2")
 
+    def sealed_boots(self, count):
+        """Waits for this boot of `win`. Each boot so far has found the first secret, and the newest UEFI variables."""
+        def reports():
+            found = sealing_guest.reports_in(on("srv1", f"cat -v {IMAGES}/win.log"))
+            return found if len(found) >= count else None
+        found = soon(reports, f"boot {count} of win")
+        self.assertEqual(len(found[0][0]), 16)
+        self.assertEqual(found, [(found[0][0], boot + 1) for boot in range(count)])
+
+    def test_6_then_a_secret_in_a_tpm_outlives_a_move_and_a_new_definition(self):
+        with tempfile.TemporaryDirectory() as folder:
+            sealing_guest.make_system(folder)
+            run("sh", "-c", f'tar -C "$1" -c . | "$0" in srv1 tar -C {IMAGES} -x --no-overwrite-dir', ROOM_TOOL, folder, limit=600)
+        on("srv1", "nemuri inhibit srv2 --what sleep; cat >win.xml; nemuri create win.xml --on srv1",
+           input=sealing_guest.definition("win", IMAGES, "kvm"))
+        self.sealed_boots(1)
+        on("srv1", "nemuri stop --now win; nemuri recover win --on srv2 --yes; nemuri start win")
+        self.sealed_boots(2)
+        self.assertEqual(on("srv1", "find /var/lib/libvirt/swtpm -name '*.permall'"), "")
+        on("srv1", 'export LIBVIRT_DEFAULT_URI=$(nemuri uri); virsh destroy win; virsh dumpxml win >win.xml; '
+                   'virsh undefine win --keep-nvram --keep-tpm; virsh define win.xml; virsh start win')
+        self.sealed_boots(3)
+        self.assertEqual(on("srv2", "virsh domstate win").strip(), "running")
+        variables = on("srv2", "sha256sum </var/lib/libvirt/qemu/nvram/win_VARS.fd")
+        copy = r"""grep -hoP '"content":"\K\w+' -r /var/lib/nemuri/definitions | sed -n 1p | basenc -d --base16 | zcat | sha256sum"""
+        soon(lambda: on("srv1", copy) == variables, "nemuri has copied the variables of this boot")
+
     def test_7_the_vm_of_a_dead_host_waits_for_its_nfs_lock_and_starts(self):
         soon(lambda: "does not cover" not in status(), "nemuri trusts the BMCs")
         room("cut", "srv2")
@@ -178,6 +209,9 @@ class Room(Story):
         self.said(begun, name="vm1", text="for the lock of a disk")
         self.said(begun, text="`nemuri recover` is done")
         soon(lambda: ("faulty", "srv2", "raised") in self.alerts(), "an alert")
+        self.assertRegex(" ".join(on("srv1", "nemuri recover --yes srv2").split()), "TPM state is .* old")
+        self.sealed_boots(4)
+        on("srv1", "nemuri stop --now win; nemuri inhibit --end srv2")
         room("on", "srv2")
         self.runs_well_on("srv1")
         self.said(name="srv2", to="awake")

@@ -14,6 +14,7 @@ import time
 import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lab"))
+import sealing_guest  # noqa: E402, F401
 from lab import REPO, run, until  # noqa: E402
 from tail import Tail  # noqa: E402
 

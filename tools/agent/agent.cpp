@@ -120,6 +120,7 @@ void Agent::have_inventory(const Result<Inventory>& inventory) {
   const bool other_vms = watch_.put(std::move(vms), inventory.value().is_complete);
   machine_ = inventory.value().machine;
   services_ = inventory.value().services;
+  volumes_ = inventory.value().volumes;
   const auto& pending = inventory.value().autostart;
   const bool other_starts = std::exchange(info_.autostart, pending) != pending;
   const bool other_uses = set_uses(inventory.value().uses);
@@ -147,6 +148,7 @@ actors::ports::HostFacts Agent::facts() const {
   auto facts = read_host_facts(settings_);
   facts.machine = machine_;
   facts.services = services_;
+  if (!volumes_.empty()) facts.local_volumes = volumes_;
   facts.memory_layout = layout_;
   facts.swap = memory_.reclaim().space();
   if (!lost_mounts_.empty()) facts.lost_mounts = lost_mounts_;

@@ -83,7 +83,7 @@ class Agent {
   const drivers::redis::Keys keys_;
   actors::ports::HostInfo info_;
   std::string machine_;
-  std::vector<std::string> services_;
+  std::vector<std::string> services_, volumes_;
   MountWatch mounts_{settings_};
   MountWatch::Lost lost_mounts_;
   bool commands_read_ = false, ending_ = false;

@@ -17,6 +17,7 @@
 #include <filesystem>
 #include <memory>
 #include <optional>
+#include <ranges>
 #include <set>
 #include <string>
 #include <string_view>
@@ -263,8 +264,11 @@ HostFacts read_host_facts(const AgentSettings& settings) {
   facts.cpu_kind = read_cpu_kind(settings.proc);
   facts.duties = other_duties(settings);
   if (const auto conf = read_file(settings.qemu_conf)) read_qemu_conf(*conf, facts);
-  for (const char* folder : {"storage", "qemu/networks"})
-    add_objects(std::filesystem::path{settings.qemu_conf}.replace_filename(folder), facts.objects);
+  const auto libvirts_folder = std::filesystem::path{settings.qemu_conf}.parent_path();
+  add_objects(libvirts_folder / "storage", facts.objects);
+  if (!facts.objects.empty())
+    facts.storage_pools.emplace(std::from_range, std::views::keys(facts.objects));
+  add_objects(libvirts_folder / "qemu/networks", facts.objects);
   facts.manager_postcopy = nova_permits_postcopy(settings.nova_folder);
   return facts;
 }

@@ -1,5 +1,6 @@
 #include "tools/agent/inspection.h"
 
+#include <fmt/format.h>
 #include <sys/stat.h>
 
 #include <algorithm>
@@ -60,6 +61,20 @@ std::optional<std::string> shared_tpm_state(Prober& prober, const std::string& x
   return "its TPM state is on shared storage, where libvirt deletes it if a migration fails; "
          "keep " +
          actors::as_name(*state) + " on a local disk";
+}
+
+// See Attachments::state_version. The agent sees only when these files have changed, and does not
+// read them. A folder that hangs gives an empty version.
+std::optional<std::string> state_version(Prober& prober, const std::vector<std::string>& files) {
+  if (files.empty()) return std::nullopt;
+  const auto times_of_change = [settings = prober.settings(), files] {
+    Probed out;
+    for (const std::string& file : files)
+      if (struct stat state{}; stat(reach(settings, resolve(settings, file)).c_str(), &state) == 0)
+        out.version += fmt::format("{}.{} ", state.st_mtim.tv_sec, state.st_mtim.tv_nsec);
+    return out;
+  };
+  return prober.run("state files", times_of_change).version;
 }
 
 // Storage servers are left out, because they would log a connection every 30 s.
@@ -130,14 +145,14 @@ std::vector<std::string> exclusive_disks(const std::string& xml,
 }
 
 std::optional<actors::ports::InventoryVm> Inspection::summary(const Definitions& vm) {
-  const auto facts = drivers::xml::read_domain(vm.running);
+  const auto facts = drivers::xml::summary_of(vm.running);
   if (!facts) return std::nullopt;
   std::set<std::string> backends;
-  for (const Resource& resource : drivers::xml::read_resources(vm.running))
+  for (const Resource& resource : facts->resources)
     if (is_backend(resource.kind)) backends.insert(resource.id);
-  std::vector<ResourceStatus> probed =
-      probe(vm, facts->requirements.name, may_block, Content::unread);
-  Attachments attachments{.disks = exclusive_disks(vm.running, probed)};
+  std::vector<ResourceStatus> probed = probe(vm, facts->needs.name, may_block, Content::unread);
+  Attachments attachments{.disks = exclusive_disks(vm.running, probed),
+                          .state_version = state_version(prober_, facts->state_files)};
   for (ResourceStatus& status : probed) {
     if (!status.backend.empty()) backends.insert(status.backend);
     if (blocks(status) && attachments.blockers.size() < Attachments::kMax)
@@ -145,7 +160,7 @@ std::optional<actors::ports::InventoryVm> Inspection::summary(const Definitions&
   }
   attachments.backends.assign(backends.begin(), backends.end());
   attachments.backends.resize(std::min(backends.size(), Attachments::kMax));
-  const actors::ports::VmRequirements& requirements = facts->requirements;
+  const actors::ports::VmRequirements& requirements = facts->needs;
   return {{requirements.vm, requirements.name, facts->vcpus, requirements.memory,
            why_unmovable(vm, requirements.name), std::move(attachments)}};
 }

@@ -11,6 +11,7 @@
 #include "drivers/xml/capabilities_xml.h"
 #include "tools/agent/autostart.h"
 #include "tools/agent/inspection.h"
+#include "tools/agent/local_volumes.h"
 #include "tools/agent/processes.h"
 
 namespace tools::agent {
@@ -203,6 +204,7 @@ Result<Inventory> LocalLibvirt::read_inventory(virConnectPtr connection) {
     return !std::ranges::binary_search(out.vms, kept.first, {}, &InventoryVm::vm);
   });
   out.services = other_services(prober_.settings());
+  out.volumes = local_volumes(prober_);
   return out;
 }
 

@@ -30,6 +30,7 @@ struct Inventory {
   std::vector<actors::VmId> autostart;  ///< see pending_autostart()
   VmUses uses;
   std::vector<std::string> services;  ///< see other_services()
+  std::vector<std::string> volumes;   ///< see local_volumes()
   /// False: libvirt has not given the definition of a VM yet. Its entry has only name and size.
   bool is_complete = true;
 };

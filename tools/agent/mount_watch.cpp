@@ -41,6 +41,9 @@ MountWatch::Lost MountWatch::look() {
     if (!why.empty() && out.size() < actors::ports::HostFacts::kMaxLostMounts)
       out[actors::clean(point)] = why;
   }
+  for (const std::string& point : unmade_mounts(settings_))
+    if (!mounted.contains(point) && out.size() < actors::ports::HostFacts::kMaxLostMounts)
+      out.try_emplace(actors::clean(point), "fstab names it, but it is not mounted");
   return out;
 }
 

@@ -1,4 +1,5 @@
-// Notices that a shared mount is gone or hangs, also if no VM of this host needs it now.
+// Notices that a shared mount has never come, is gone or hangs, also if no VM of this host needs
+// it.
 //
 // Nothing can interrupt a call to a hung mount. So each mount is asked on a thread of its own, and
 // is asked again only when that thread has ended.

@@ -107,6 +107,29 @@ std::vector<Mount> all_mounts(const AgentSettings& settings) {
   return out;
 }
 
+// SOURCE POINT TYPE OPTIONS. The mount table shows the target of a link, which only a call that may
+// hang could tell. So a mount also counts as made if its source is mounted somewhere.
+std::vector<std::string> unmade_mounts(const AgentSettings& settings) {
+  const std::string table = read_file(reach(settings, "/etc/fstab")).value_or("");
+  const std::vector<Mount> made = all_mounts(settings);
+  std::vector<std::string> out;
+  for (std::string_view rest = table; !rest.empty();) {
+    std::string_view line = next_line(rest);
+    const std::string source = unescaped(next_word(line));
+    std::string point = unescaped(next_word(line));
+    const std::string type{next_word(line)};
+    const std::string options = ',' + std::string{next_word(line)} + ',';
+    const bool is_shared =
+        is_shared_type({.point = {}, .type = type, .source = {}, .options = {}}) ||
+        type == "glusterfs";
+    if (source.starts_with('#') || !is_shared || options.contains(",noauto,")) continue;
+    while (point.ends_with('/'))
+      point.pop_back();
+    if (!std::ranges::contains(made, source, &Mount::source)) out.push_back(point);
+  }
+  return out;
+}
+
 // A later mount hides an earlier one at the same point, such as that of autofs.
 Mount mount_of(const AgentSettings& settings, const std::string& resolved) {
   Mount best;

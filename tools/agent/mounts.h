@@ -32,6 +32,10 @@ inline std::string reach(const AgentSettings& settings, const std::string& resol
 /// All mounts, in the order in which they were made. Empty: the mount table is unreadable.
 std::vector<Mount> all_mounts(const AgentSettings& settings);
 
+/// The shared mounts that /etc/fstab should have made, and whose source is not mounted anywhere.
+/// Does not block.
+std::vector<std::string> unmade_mounts(const AgentSettings& settings);
+
 /// The mount that has this resolved path. All fields are empty if the mount table is unreadable.
 Mount mount_of(const AgentSettings& settings, const std::string& resolved);
 

@@ -29,6 +29,7 @@ struct Probed {
   std::string version{};
   bool needed_new_connection = false;  ///< the given one has lost one of libvirt's daemons
   reactor::Duration installed{};       ///< for firmware: when its newest file came, since 1970
+  std::vector<std::string> names{};    ///< for a folder: what is in it
 };
 
 inline Probed found(Condition condition, std::string detail = {}) {

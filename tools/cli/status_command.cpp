@@ -125,7 +125,9 @@ class StatusPrinter {
                             actors::as_name(one.vm), one.source.text, one.target.text, one.mode,
                             one.phase, one.age ? ", began " + age_text(*one.age) + " ago" : "",
                             one.precopy ? ", " + actors::to_text(*one.precopy) : "", one.last));
-    if (status.repair) paragraph("\n`nemuri recover` is at work: " + *status.repair);
+    if (status.repair)
+      paragraph("\nA recovery, or the move of a VM that is shut off, is at work: " +
+                *status.repair);
     if (status.reboot) paragraph("\nreboot: " + *status.reboot);
     for (const std::string& one : status.warnings)
       paragraph("\nwarning: " + one);

@@ -113,7 +113,6 @@ actors::ControllerSetup Leader::setup() {
           .tail =
               [this](const api::TailLine& line) {
                 requests_.note(line);
-                broker_.note(line);
                 publish(line);
               },
           .alert = [this](const std::string& line,
@@ -143,6 +142,7 @@ reactor::Result<reactor::Unit> Leader::open_gateway() {
   using drivers::gateway::ClientRole;
   const std::string base = config_.drivers.tail_socket();
   const drivers::SocketSettings& sockets = config_.drivers.tail;
+  gateway_.open_backlog(daemon_.disk(), config_.drivers.state_dir + "/missed");
   auto opened =
       gateway_.open(ClientRole::admin, base + drivers::kLibvirtSocketEnd, sockets.operators);
   if (!opened.ok()) return opened;
@@ -158,6 +158,8 @@ std::string Leader::answer(const std::string& request, bool may_act) {
 // Sends a command's answer only when Redis has saved what the command changed. Redis confirms
 // writes in their order, so one empty write confirms all before it.
 void Leader::confirm(std::string answer, std::function<void(const std::string&)> send) {
+  if (const auto later = requests_.take_later())
+    return later([=, this](const std::string& real) { confirm(real, send); });
   if (!requests_.take_changed()) return loop_.post([=] { send(answer); });
   controller_.confirm([=](const auto& saved) {
     if (saved.ok()) return send(answer);

@@ -10,16 +10,7 @@ using reactor::Result;
 
 template <class Command>
 actors::commands::Decision Requests::decide(const Command& request) {
-  if constexpr (std::derived_from<Command, api::Place>) {
-    const auto facts = drivers::xml::read_domain(request.xml);
-    if (!facts || facts->requirements.vm == actors::VmId{})
-      return refusal("xml must be the definition of a VM, with a name and a UUID");
-    auto decision = actors::commands::accept(context(), request, facts->requirements);
-    if (decision.ok()) controller_.keep_definition(facts->requirements.vm, request.xml);
-    return decision;
-  } else {
-    return actors::commands::accept(context(), request);
-  }
+  return actors::commands::accept(context(), request);
 }
 
 // Keeps the last plans, until their clients have asked for the progress.
@@ -41,11 +32,11 @@ actors::commands::Decision Requests::decide(const api::Recover& request) {
       }};
 }
 
-template <std::derived_from<api::Command> Command>
-Result<api::Progress> Requests::serve(const Command& request) {
+template <class Command>
+Result<api::Progress> Requests::carry_out(const Command& request, const auto& decide) {
   if (const auto& why = controller_.reconciler().why_not_leading(); why && Command::kIfNotLeading)
     return reactor::Error{*Command::kIfNotLeading, "nemuri cannot act now: " + *why};
-  auto decision = decide(request);
+  auto decision = decide();
   if (!decision.ok()) return decision.error();
   // A repeated command may have no input, although Redis has not confirmed the first one.
   // The leadership may end in the command's own turn, so it is looked at before that turn. A
@@ -54,6 +45,32 @@ Result<api::Progress> Requests::serve(const Command& request) {
       !std::same_as<Command, api::Place> && !std::same_as<Command, api::Recover>;
   changed_ = kIsSaved && controller_.reconciler().leads();
   return begin(std::move(decision).value(), request.wait);
+}
+
+template <std::derived_from<api::Command> Command>
+Result<api::Progress> Requests::serve(const Command& request) {
+  if constexpr (std::derived_from<Command, api::Place>)
+    return place_later(request);
+  else
+    return carry_out(request, [&] { return decide(request); });
+}
+
+// The answer names a host, so the agents must first say which hosts have what the VM needs.
+template <class Command>
+Result<api::Progress> Requests::place_later(const Command& request) {
+  const auto vm = drivers::xml::summary_of(request.xml);
+  if (!vm || vm->needs.vm == actors::VmId{})
+    return refusal("xml must be the definition of a VM, with a name and a UUID");
+  later_ = [this, request, vm = *vm](const Send& send) {
+    controller_.check_hosts(vm, [=, this](const actors::Suitability& hosts) {
+      send(api::answer_line(carry_out(request, [&] {
+        auto decision = actors::commands::accept(context(), request, vm.needs, hosts);
+        if (decision.ok()) controller_.keep_definition(vm, request.xml);
+        return decision;
+      })));
+    });
+  };
+  return api::Progress{};
 }
 
 template <class... Known>

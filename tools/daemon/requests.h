@@ -17,12 +17,16 @@ class Requests {
         accounts_(accounts),
         control_plane_(std::move(control_plane)) {}
 
+  using Send = std::function<void(const std::string& answer)>;
   /// Takes and returns a line of JSON. `may_act`: the client may change something.
   std::string answer(const std::string& text, bool may_act);
   /// Call this with each line of the tail.
   void note(const api::TailLine& line) { operations_.note(line); }
   /// True if the last request was a command that must be saved. Resets this.
   bool take_changed() { return std::exchange(changed_, false); }
+  /// If this returns a function, the last answer does not count. That function finds the real one,
+  /// perhaps seconds later. Call it at once.
+  std::function<void(const Send&)> take_later() { return std::exchange(later_, {}); }
 
  private:
   /// None: `op` is not among `Known`.
@@ -38,6 +42,10 @@ class Requests {
   template <std::derived_from<api::Command> Command>
   reactor::Result<api::Progress> serve(const Command& request);
   template <class Command>
+  reactor::Result<api::Progress> carry_out(const Command& request, const auto& decide);
+  template <class Command>
+  reactor::Result<api::Progress> place_later(const Command& request);
+  template <class Command>
   actors::commands::Decision decide(const Command& request);
   actors::commands::Decision decide(const api::Recover& request);
   api::Progress begin(actors::commands::Accepted command, bool wait);
@@ -50,6 +58,7 @@ class Requests {
   actors::commands::Operations operations_;
   std::map<std::int64_t, std::optional<actors::RepairPlan>> plans_;  ///< none: still being made
   bool changed_ = false;
+  std::function<void(const Send&)> later_;
 };
 
 }  // namespace tools::daemon

@@ -68,7 +68,8 @@ void add_start(CLI::App& app, int& exit_code) {
   CLI::App& command = add_command(
       app, kVms, "start", "Starts a VM that is shut off",
       "Example: nemuri start web1\n"
-      "nemuri starts the VM on the host that defines it, and wakes this host if it sleeps.\n"
+      "nemuri starts the VM on the host that defines it, and wakes this host if it sleeps. If that "
+      "host lacks room, storage or a network, nemuri moves the VM to another one.\n"
       "It refuses if several hosts define the VM. It also refuses if the VM might be running, for "
       "example while a host does not answer.");
   add_vm_name(command, sends<api::Start>(command, exit_code));
@@ -82,7 +83,9 @@ void add_stop(CLI::App& app, int& exit_code) {
                                   "react, press Ctrl-C and use --now.");
   auto& request = sends<api::Stop>(command, exit_code);
   add_vm_name(command, request);
-  command.add_flag("--now", request.at_once, "Do not ask the guest: like pulling the power cord");
+  command.add_flag(
+      "--now", request.at_once,
+      "Do not ask the guest: like pulling the power cord. Also works during a migration");
 }
 
 void add_migrate(CLI::App& app, int& exit_code) {
@@ -288,7 +291,8 @@ void add_recover(CLI::App& app, int& exit_code) {
       "          nemuri recover srv2\n"
       "The command lists all copies, says what it would do, and asks you. If it is not sure, it "
       "changes nothing.\n"
-      "For a host in maintenance, it moves the VMs that are shut off to other hosts.");
+      "For a host in maintenance, it moves the VMs that are shut off and are still there, or says "
+      "why it cannot.");
   command.add_option("name", options->request.name, "A host, or the name or UUID of a VM")
       ->required();
   actors::RepairOptions& known = options->request.options;

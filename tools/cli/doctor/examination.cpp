@@ -5,6 +5,7 @@
 
 #include "actors/base/reason.h"
 #include "actors/base/text.h"
+#include "actors/migration/resources.h"
 
 namespace doctor {
 
@@ -48,17 +49,6 @@ bool is_subject(const Subjects& subjects, const actors::ports::DefinedDomain& do
   };
   return (subjects.running.empty() && subjects.new_vms.empty()) ||
          std::ranges::any_of(subjects.running, names_it);
-}
-
-// Each probe is short, so that the agent has enough time for all its resources.
-std::vector<Probe> probes_for(const std::set<Resource>& resources) {
-  std::vector<Probe> out(1);
-  for (const Resource& resource : resources) {
-    if (actors::json_text(out.back()).size() > actors::ports::kMaxProbeBytes / 2)
-      out.emplace_back();
-    out.back().resources.push_back(resource);
-  }
-  return out;
 }
 
 // Not for a raw image: its guest can write anything into the first bytes.
@@ -312,7 +302,7 @@ void Examination::probe_targets() {
       if (const auto named = resources_of(result);
           actors::json_text(named).size() <= actors::ports::kMaxProbeBytes)
         all.insert(named.begin(), named.end());
-  const std::vector<Probe> probes = probes_for(all);
+  const std::vector<Probe> probes = actors::preflight::probes_for(all);
   for (HostSeen& host : pool_.hosts)
     send_probes(host, probes);
   answered();

@@ -94,7 +94,8 @@ std::optional<std::string> why_host_must_stay(const api::Status& status, const s
   for (const api::HostStatus& host : status.hosts)
     if (host.name == id) state = host.state;
   if (state == asleep || state == suspending || state == waking)
-    return fmt::format("{0} is {1}; first type: nemuri maintenance {0}", name, name_of(state));
+    return fmt::format("{0} is {1}; first type: nemuri wake {0}; nemuri maintenance {0}", name,
+                       name_of(state));
   for (const api::VmStatus& vm : status.vms)
     if (vm.host == id || vm.target == id)
       return fmt::format("{0} has VMs; first type: nemuri {1} {0}. For a stolen host, use --force",
@@ -104,9 +105,8 @@ std::optional<std::string> why_host_must_stay(const api::Status& status, const s
   for (const api::InactiveVmStatus& vm : status.shut_off)
     if (state == awake && vm.host == id)
       return fmt::format(
-          "{0} defines VMs that are shut off; to move them, type `nemuri maintenance {0} && nemuri "
-          "recover {0}`. A VM with UEFI or a TPM stays until you have copied its files, and "
-          "recover prints the commands for that",
+          "{0} defines VMs that are shut off; to move them, type `nemuri maintenance {0}`. If one "
+          "stays, `nemuri recover {0}` moves it, or says what to do",
           name);
   return std::nullopt;
 }

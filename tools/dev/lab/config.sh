@@ -33,6 +33,8 @@ qemu_config() {
   cat <<CONF
 user = "root"
 group = "root"
+swtpm_user = "root"
+swtpm_group = "root"
 dynamic_ownership = 0
 remember_owner = 0
 security_driver = "none"

@@ -135,7 +135,19 @@ set_up_storage_server() {
   find /usr/libexec/glusterfs /usr/lib/*/glusterfs -name gsyncd -exec mount --bind /run/gsyncd {} \;
 }
 
+# Each host has its own authority for the certificates of its TPMs.
+equip_for_tpm() {
+  local ca=/var/lib/libvirt/swtpm-localca
+  mount -t tmpfs none /var/log/swtpm
+  printf '%s\n' "create_certs_tool = /usr/bin/swtpm_localca" "create_certs_tool_config = /etc/swtpm-localca.conf" \
+    "create_certs_tool_options = /etc/swtpm-localca.options" >/etc/swtpm_setup.conf
+  printf '%s\n' "statedir = $ca" "signingkey = $ca/key.pem" "issuercert = $ca/cert.pem" "certserial = $ca/serial" \
+    >/etc/swtpm-localca.conf
+  printf '%s\n' "--platform-manufacturer lab" "--platform-version 1" "--platform-model QEMU" >/etc/swtpm-localca.options
+}
+
 set_up_hypervisor() {
+  equip_for_tpm
   if has_storage; then keep_drivers qemu network storage secret; else keep_drivers qemu; fi
   install -m 755 "${0%/*}/lab-suspend" /run/bin/lab-suspend
   ln -sf lab-suspend /run/bin/poweroff

@@ -69,7 +69,7 @@ make_folder() {
   mkdir -p "$LAB" && check_owner && mkdir -p "$LAB/hosts" && : >"$LAB/.nemuri-lab" && echo $$ >"$LAB/up.pid" || return 1
   echo "$NEMURI" >"$LAB/agent-binary"
   make_qemu_certificates >/dev/null 2>&1 || { say "openssl cannot make certificates"; return 1; }
-  mkdir -p /var/lib/libvirt /var/cache/libvirt /var/log/libvirt || return 1
+  mkdir -p /var/lib/libvirt /var/cache/libvirt /var/log/{libvirt,swtpm} || return 1
   for ((number = 1; number <= count; ++number)); do
     capacity=${capacities[number - 1]:-$capacity}
     make_home "h$number" "$capacity" "$3" || return 1

@@ -4,7 +4,7 @@
 readonly SERVER_PACKAGES=(
   linux-image-amd64 systemd-sysv systemd-timesyncd libpam-systemd dbus udev apparmor polkitd
   ifupdown bridge-utils iproute2 iputils-ping netbase openssh-server procps
-  libvirt-daemon-system libvirt-clients qemu-system-x86 qemu-utils virtinst
+  libvirt-daemon-system libvirt-clients qemu-system-x86 qemu-utils virtinst ovmf swtpm swtpm-tools
   dmidecode iptables ufw nfs-common nfs-kernel-server
 )
 

@@ -142,9 +142,13 @@ actors::api::Recover draw_recover(Random& random, Models& models, const actors::
   actors::api::Recover out{{}, random.pick(names), {.host_is_off = random.chance(500)}};
   if (const auto host = world.find(actors::HostId{out.name})) {
     const Host& there = world.hosts()[*host];
+    // The operator lies only where the BMC will still object when nemuri reads it.
+    const auto may_mislead = [&](const Fault& fault) {
+      return fault.kind == FaultKind::bmc_stale && fault.host == there.model.plan.name;
+    };
     const bool bmc_objects = (there.model.s3 || there.model.plan.reads_power) &&
                              models.wake().bmc_owner(*host) == host &&
-                             !models.faults().now(FaultKind::bmc_stale, there.model.plan.name);
+                             std::ranges::none_of(models.faults().all(), may_mislead);
     out.options.host_is_off &= there.power == HostPower::off || bmc_objects;
     return out;
   }

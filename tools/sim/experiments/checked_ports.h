@@ -59,6 +59,15 @@ class CheckedPorts : public actors::ports::Hypervisor,
                          actors::ports::Done<reactor::Unit> done) override {
     to_.hypervisor.restore_snapshots(host, vm, saved, guard(std::move(done)));
   }
+  void read_files(const actors::HostId& host, const std::vector<std::string>& paths,
+                  actors::ports::Done<actors::ports::StateFiles> done) override {
+    to_.hypervisor.read_files(host, paths, guard(std::move(done)));
+  }
+  void write_files(const actors::HostId& host, const actors::ports::StateFiles& files,
+                   std::optional<reactor::Duration> as_of,
+                   actors::ports::Done<reactor::Unit> done) override {
+    to_.hypervisor.write_files(host, files, as_of, guard(std::move(done)));
+  }
   void inspect(const actors::ports::InspectCall& call,
                actors::ports::Done<actors::ports::Inspection> done) override {
     to_.hypervisor.inspect(call, guard(std::move(done)));

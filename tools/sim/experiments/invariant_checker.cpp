@@ -175,7 +175,7 @@ void InvariantChecker::check_act(const HostId& host, const VmId& vm, DomainAct a
   const bool is_leftover = destroys && in_repair_ == vm && is_failed(there->state) &&
                            std::ranges::any_of(owned.on, has_whole_vm);
   if (destroys && !is_leftover && !owned.runs_nowhere()) broke("destroyed", vm.text());  // rule 4
-  const bool stops = act == DomainAct::shut_down || act == DomainAct::switch_off;
+  const bool stops = actors::ports::stops(act) || act == DomainAct::kill;
   if (stops && !to_stop_.contains(*models_.world().find(vm))) broke("stopped unasked", vm.text());
   if (act == DomainAct::abort) check_abort(host, vm);
 }

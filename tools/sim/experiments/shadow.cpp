@@ -204,14 +204,13 @@ void Shadow::follow_vm(reactor::Instant now, const actors::Pool& real, const act
 void Shadow::start_vm(std::size_t vm, const actors::HostId& real_host) {
   const actors::VmId id = run_->world().vms()[vm].id;
   const sim::VmModel& model = run_->world().vms()[vm].model;
-  const auto starts_it = [&](const auto& host) { return host.second.starts.contains(id); };
-  if (run_->age < kShadowKnowsHosts || std::ranges::any_of(run_->pool().hosts, starts_it)) return;
+  if (run_->age < kShadowKnowsHosts || run_->pool().host_of_start(id)) return;
   actors::ClusterView cluster{reactor::Instant{run_->age}, run_->pool()};
   const bool pinned = std::ranges::count(model.labels, actors::ports::kLeaveAlone) > 0;
   const actors::HostView* best = pinned ? nullptr : cluster.place(sim::requirements_of(id, model));
   run_->world().wish(vm, sim::Wish::runs);
   actors::Controller& controller = run_->simulation->controller();
-  controller.keep_definition(id, sim::definition_of(id));
+  controller.keep_definition(sim::summary_of(id, model), sim::definition_of(id));
   controller.command(actors::input::CreateAsked{id, best ? best->host->name() : real_host,
                                                 model.name, model.memory});
 }

@@ -93,7 +93,6 @@ void Simulation::start_controller() {
 // If Redis has lost the record of a migration, a new controller asks the operator to repair it.
 void Simulation::read(const actors::Change& line) {
   checker_.read(line);
-  if (broker_) broker_->note(line);
   if (options_.changed) options_.changed(line);
   if (line.reason.code == actors::ReasonCode::incomplete_copy_left && redis_forgets_)
     remove_incomplete_copy(VmId::parse(line.id).value());

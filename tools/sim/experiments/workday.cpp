@@ -144,7 +144,7 @@ void Workday::start_by_call(const Job& job) {
     run_.checker().expect_start(job.vm);
     ++accepted_[job.task];
     const actors::ports::ActCall start{
-        .host = grant.hosts.front(), .vm = grant.vm, .act = actors::ports::DomainAct::start};
+        .host = grant.host, .vm = grant.vm, .act = actors::ports::DomainAct::start};
     run_.models().hypervisor().act(start, [release](const auto& result) {
       release(result.ok() ? std::nullopt : std::optional{result.error()});
     });

@@ -1,0 +1,129 @@
+#!/usr/bin/python3
+"""Storage pools, volumes, networks and secrets on the pool's libvirt socket, while hosts differ or are off."""
+import pathlib
+import signal
+import time
+import unittest
+
+from lab import SHARED, until
+from other_tools import VIRT_INSTALL, ToolsTest, disk, tiny_vm
+from pool import Redis
+
+NETWORK = "<network><name>lan</name><forward mode='bridge'/><bridge name='br0'/></network>"
+
+
+def secret(name):
+    return f"<secret><usage type='ceph'><name>{name}</name></usage></secret>"
+
+
+class SharedObjects(ToolsTest):
+    hosts = 3
+
+    def begin(self, **settings):
+        super().begin(awake=("h1", "h2"), **settings)
+        self.is_off("h3")
+        self.wakes = self.lab.wakes_of("h3")
+
+    def wake_h3(self):
+        """Nothing has woken it so far."""
+        self.assertEqual(self.lab.wakes_of("h3"), self.wakes)
+        self.nemuri("inhibit", "h3")
+
+    def test_an_iso_in_a_folder_of_the_client_is_refused_and_leaves_nothing(self):
+        self.begin()
+        in_own_folder = 'mount -t tmpfs none /mnt; mkdir /mnt/Downloads; truncate -s 2M /mnt/Downloads/os.iso; "$@"'
+        said = self.typed("unshare", "-m", "sh", "-c", in_own_folder, "sh", *VIRT_INSTALL, "--name", "fresh",
+                          "--disk", "none", "--cdrom", "/mnt/Downloads/os.iso", check=False)
+        self.assertRegex(said, "ERROR.*/mnt/Downloads")
+        self.wake_h3()
+        self.assertNotIn("Downloads", self.pool("pool-list --all"))
+        for host in self.lab.names:
+            self.assertNotIn("Downloads", self.virsh(host, "pool-list --all"))
+
+    def test_a_host_that_was_off_catches_up_under_the_next_controller(self):
+        self.begin()
+        network = self.file("net.xml", NETWORK)
+        self.pool(f"pool-define-as isos dir --target {SHARED}/isos; pool-build isos; pool-start isos")
+        self.pool(f"net-define {network}; net-start lan; net-autostart lan")
+        self.pool(f"pool-define-as brief dir --target {SHARED}/brief; pool-undefine brief")
+        self.pool(f"secret-define {self.file('secret.xml', secret('late'))}")
+        uuid, = [line.split()[0] for line in self.pool("secret-list").splitlines() if "late" in line]
+        self.pool(f"secret-set-value {uuid} --plain --file {self.file('key', 'sesame')}")
+        missed = pathlib.Path(self.controller.state_dir, "missed", "h3")
+        self.assertEqual(missed.stat().st_mode & 0o077, 0)
+
+        self.controller.end(signal.SIGKILL)
+        self.run_pool(self.settings)
+        self.wake_h3()
+        until(lambda: not missed.exists(), 60, "h3 has caught up")
+        self.assertEqual(self.virsh("h3", "pool-uuid isos"), self.virsh("h1", "pool-uuid isos"))
+        self.assertIn("isos", self.virsh("h3", "pool-list"))
+        self.assertNotIn("brief", self.virsh("h3", "pool-list --all"))
+        self.assertRegex(self.virsh("h3", "net-list"), "lan +active +yes")
+        self.assertEqual(self.virsh("h3", f"secret-get-value --plain {uuid}"), "sesame")
+        self.pool("pool-destroy isos; pool-undefine isos")
+
+    def test_a_change_that_one_host_refuses_leaves_nothing_on_the_others(self):
+        self.begin()
+        for refuser, other in (("h1", "h2"), ("h2", "h1")):
+            path = self.file("secret.xml", secret(f"of-{refuser}"))
+            self.virsh(refuser, "secret-define", path)
+            self.assertIn("already defined", self.pool(f"secret-define {path}", check=False))
+            self.assertNotIn(f"of-{refuser}", self.virsh(other, "secret-list"))
+        self.wake_h3()
+        self.assertNotIn("of-", self.virsh("h3", "secret-list"))
+
+    def test_what_only_one_host_has_is_listed_and_never_called_missing(self):
+        self.begin(power={"max_cycles_per_day": 0})
+        self.wake_h3()
+        for host in self.lab.names:
+            self.virsh(host, "pool-define-as own dir --target /var/lib/libvirt/own; pool-autostart own; "
+                       f"pool-start --build own; vol-create-as own {host}.raw 1M; "
+                       f"pool-define-as only-{host} dir --target /var/lib/libvirt/only")
+        self.assertEqual(sorted(line.split()[0] for line in self.pool("vol-list own").splitlines()),
+                         ["h1.raw", "h2.raw", "h3.raw"])
+        self.assertEqual(sorted(self.pool("pool-list --inactive --name").split()), ["only-h1", "only-h2", "only-h3"])
+        self.pool("vol-clone h2.raw copy.raw --pool own")
+        self.assertEqual(self.on("h2", "ls /var/lib/libvirt/own").split(), ["copy.raw", "h2.raw"])
+
+        self.assertIn("exists already", self.pool("vol-create-as own h2.raw 1M", check=False))
+
+        until(lambda: "only-h3" in Redis(self.lab)("HVALS", "nemuri:{lab}:host:h3"), 60, "h3 has reported them")
+        time.sleep(3)  # its next sample makes the controller read that report
+        for line in ("vol-info h3.raw --pool own", "vol-info /var/lib/libvirt/own/h3.raw", "pool-info only-h3"):
+            self.nemuri("inhibit", "--end", "h3", check=False)
+            self.is_off("h3")
+            self.wakes = self.lab.wakes_of("h3")
+            self.assertIn("not found", self.pool("vol-info h4.raw --pool own", check=False))
+            self.assertIn("not found", self.pool("pool-info only-h4", check=False))
+            self.assertIn("exists already on h3", self.pool("pool-define-as only-h3 dir --target /x", check=False))
+            self.assertEqual(self.lab.wakes_of("h3"), self.wakes)
+            self.assertIn("h3", self.pool(line))
+
+    def test_two_vms_have_their_own_disks_at_one_path_and_neither_is_deleted(self):
+        path = "/var/lib/libvirt/twice/data.raw"
+        for host in ("h1", "h2"):
+            self.virsh(host, "pool-define-as twice dir --target /var/lib/libvirt/twice; pool-autostart twice; "
+                       "pool-start --build twice; vol-create-as twice data.raw 1M")
+            self.virsh(host, "define", self.file("vm.xml", tiny_vm(f"of-{host}", disk(path, "raw"))))
+        self.begin()
+        for host in ("h1", "h2"):
+            self.pool(f"desc of-{host} --config kept")  # so nemuri has read the definition
+        self.assertIn("each have their own", self.pool("undefine of-h2 --remove-all-storage", check=False))
+        for host in ("h1", "h2"):
+            self.on(host, f"test -e {path}")
+
+    def test_a_host_whose_storage_pool_is_not_active_does_not_call_a_volume_missing(self):
+        self.begin()
+        self.pool("vol-create-as shared db.raw 1M")
+        self.virsh("h2", "create", self.file("vm.xml", tiny_vm("db", disk(f"{SHARED}/db.raw", "raw"))))
+        self.wait(actor="vm", name="db", to="running")
+        for host in ("h1", "h2"):
+            self.virsh(host, "pool-destroy shared")
+            self.assertIn("db.raw", self.pool(f"vol-info {SHARED}/db.raw"))
+            self.pool(f"vol-create-as shared {host}.raw 1M; vol-delete {SHARED}/{host}.raw")
+            self.virsh(host, "pool-start shared")
+
+
+if __name__ == "__main__":
+    unittest.main()
