@@ -127,11 +127,11 @@ reactor::Task<reactor::Unit> Backlog::replay(HostId host) {
   for (std::int64_t last = 0; !link.error();) {
     const auto next = std::ranges::upper_bound(its.calls, last, {}, &Missed::number);
     if (next == its.calls.end()) break;
-    const Missed missed = *next;
-    last = missed.number;
-    if (held_up.contains(missed.object)) continue;
-    const bool is_done = co_await offer(host, there, missed);
-    if (!is_done) held_up.insert(missed.object);
+    last = next->number;
+    if (held_up.contains(next->object)) continue;
+    ObjectName object = next->object;
+    const bool is_done = co_await offer(host, there, *next);
+    if (!is_done) held_up.insert(std::move(object));
     if (is_done) its.calls.remove_if([last](const Missed& one) { return one.number == last; });
   }
   its.next_try = loop_.now() + kTryAgainAfter;

@@ -42,7 +42,7 @@ std::vector<std::string> local_volumes(Prober& prober) {
     });
     for (const std::string& name : listed.names)
       if (out.size() < actors::ports::HostFacts::kMaxLocalVolumes)
-        out.push_back(actors::clean(folder + '/' + name));
+        out.push_back(actors::clean((std::filesystem::path{folder} / name).string()));
   }
   return out;
 }
