@@ -40,7 +40,8 @@ struct Shared {
   struct Volume {
     HostId host;
     std::string path;
-    bool is_certain = false;  ///< a client has made it there, or only VMs of that host name it
+    bool is_certain = false;      ///< a client has made it there, or only VMs of that host name it
+    std::vector<HostId> users{};  ///< the hosts of the VMs that named it then
   };
   std::map<std::string, Volume>
       volumes{};  ///< where a client last found or made it; by path, and by POOL/NAME

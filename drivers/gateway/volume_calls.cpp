@@ -85,7 +85,7 @@ void Call::note_volume(const HostId& host, const Message& reply, bool is_new) {
       is_new ||
       (users.empty() ? was_certain : std::ranges::count(users, host) == std::ssize(users));
   if (shared_.volumes.size() >= kMaxVolumes) shared_.volumes.clear();
-  shared_.volumes[name] = shared_.volumes[path] = {host, path, is_certain};
+  shared_.volumes[name] = shared_.volumes[path] = {host, path, is_certain, users};
   if (is_new || (users.empty() && !owner_of_volume(path))) return;
   if (peer_.originals.size() >= kMaxVolumes) peer_.originals.clear();
   peer_.originals[before_name(name)] =
@@ -174,6 +174,7 @@ std::optional<std::string> Call::why_ambiguous(const HostId& host) const {
   if (is_certain || !key.starts_with('/') || owner_of_volume(key) == host) return std::nullopt;
   Hosts holders = holders_of(key);
   holders.append_range(users_of(key));
+  if (seen != shared_.volumes.end()) holders.append_range(seen->second.users);
   std::erase(holders, host);
   if (holders.empty()) return std::nullopt;
   return host.text + " and " + holders.front().text + " each have their own " +

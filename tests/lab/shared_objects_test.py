@@ -105,7 +105,9 @@ class SharedObjects(ToolsTest):
         for host in ("h1", "h2"):
             self.virsh(host, "pool-define-as twice dir --target /var/lib/libvirt/twice; pool-autostart twice; "
                        "pool-start --build twice; vol-create-as twice data.raw 1M")
-            self.virsh(host, "define", self.file("vm.xml", tiny_vm(f"of-{host}", disk(path, "raw"))))
+            uuid = f"<uuid>{host[1] * 32}</uuid>"  # so a lookup finds the disk of h1
+            xml = tiny_vm(f"of-{host}", disk(path, "raw")).replace("<os>", uuid + "<os>")
+            self.virsh(host, "define", self.file("vm.xml", xml))
         self.begin()
         for host in ("h1", "h2"):
             self.pool(f"desc of-{host} --config kept")  # so nemuri has read the definition
