@@ -25,6 +25,10 @@ class Faults {
   bool now(FaultKind kind, const actors::HostId& host = {}) const {
     return in_force(kind, host) != nullptr;
   }
+  /// The fault is active, and will still be so after `time`.
+  bool lasts(FaultKind kind, const actors::HostId& host, Duration time) const {
+    return now(kind, host) && in_force(kind, host, time) != nullptr;
+  }
   /// The size (`by`) of the active fault. Zero: no such fault is active.
   Duration by(FaultKind kind, const actors::HostId& host = {}) const {
     const Fault* fault = in_force(kind, host);
@@ -42,9 +46,9 @@ class Faults {
 
  private:
   static std::size_t slot(FaultKind kind) { return static_cast<std::size_t>(kind); }
-  const Fault* in_force(FaultKind kind, const actors::HostId& host) const {
+  const Fault* in_force(FaultKind kind, const actors::HostId& host, Duration ahead = {}) const {
     for (const Fault* fault : of_kind_[slot(kind)]) {
-      const Duration t = loop_.now().time_since_epoch();
+      const Duration t = loop_.now().time_since_epoch() + ahead;
       if (fault->at <= t && t < fault->until && fault->host == host) return fault;
     }
     return nullptr;

@@ -11,6 +11,8 @@ using reactor::Unit;
 namespace {
 
 constexpr Duration kBmcAnswers{20};
+// A host has power for at least this time before its libvirt answers again.
+constexpr Duration kShortestBoot{5'000};
 
 }  // namespace
 
@@ -47,8 +49,10 @@ reactor::Result<std::size_t> SimWake::host_with_bmc(const HostId& host) const {
 
 Power SimWake::power_of(std::size_t host) const {
   const Host& there = world_.hosts()[host];
-  for (const FaultKind off : {FaultKind::switched_off, FaultKind::host_dead, FaultKind::bmc_stale})
-    if (faults_.now(off, there.model.plan.name)) return Power::off;
+  const HostId& name = there.model.plan.name;
+  if (faults_.now(FaultKind::bmc_stale, name)) return Power::off;
+  for (const FaultKind off : {FaultKind::switched_off, FaultKind::host_dead})
+    if (faults_.lasts(off, name, kShortestBoot)) return Power::off;
   if (there.power != HostPower::asleep) return Power::on;
   return there.model.s3 ? Power::asleep : Power::off;
 }

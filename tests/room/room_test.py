@@ -203,7 +203,8 @@ class Room(Story):
         soon(lambda: on("srv1", copy) == variables, "nemuri has copied the variables of this boot")
 
     def test_7_the_vm_of_a_dead_host_waits_for_its_nfs_lock_and_starts(self):
-        soon(lambda: "does not cover" not in status(), "nemuri trusts the BMCs")
+        soon(lambda: "does not cover srv" not in status(), "nemuri trusts the BMCs")
+        self.assertIn("win has UEFI variables or a TPM", " ".join(status().split()))
         room("cut", "srv2")
         begun = self.said(name="srv2", text="nemuri starts 1 VM elsewhere")
         self.said(begun, name="vm1", text="for the lock of a disk")
