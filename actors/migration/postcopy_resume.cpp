@@ -33,6 +33,8 @@ void PostcopyResume::note_half_open(Instant now, const BothEnds& ends) {
 ResumeStep PostcopyResume::step(Instant now, const MigrationSettings& settings,
                                 const BothEnds& ends) {
   goes_on_ = are_halves(ends.source, ends.target) && !is_broken(ends.source, ends.target);
+  // `nemuri recover` allows fewer attempts than nemuri makes by itself, and must not cost the rest.
+  gave_up_ = gave_up_ && tries_ >= settings.resume_tries;
   if (gave_up_ || resuming_since_) return waited(now, settings);
   const bool broken = is_broken(ends.source, ends.target);
   if (!broken && !half_open_.since) return not_broken(now, settings, ends);

@@ -41,6 +41,22 @@ TEST_CASE("recovery: both ends have failed: resumed at once") {
   CHECK(life.after(1s, kPaused, kRuns) == wait);
 }
 
+TEST_CASE(
+    "recovery: the few attempts of an operator have failed: nemuri makes the rest of its own") {
+  ResumeFixture life;
+  life.settings.resume_tries = 1;
+  CHECK(life.after(0s, kSourceFailed, kTargetFailed) == resume);
+  life.fail();
+  CHECK(life.after(1s, kSourceFailed, kTargetFailed) == give_up);
+  CHECK(life.after(1min, kSourceFailed, kTargetFailed) == wait);
+  life.settings.resume_tries = 2;
+  CHECK(life.after(1s, kSourceFailed, kTargetFailed) == end_incoming);
+  life.resume.answered(false);
+  CHECK(life.after(1s, kSourceFailed, kTargetFailed) == resume);
+  life.fail();
+  CHECK(life.after(1s, kSourceFailed, kTargetFailed) == give_up);
+}
+
 TEST_CASE("recovery: neither end has failed, or one has nothing: nothing is done") {
   ResumeFixture life;
   for (const DomainState source : {kPaused, DomainState::running, DomainState::absent})
