@@ -122,9 +122,11 @@ void Link::deliver(Message message) {
   inbox.has_reply = true;
 }
 
-void Link::send(const Message& message) {
+void Link::send(Message message) {
   if (error_) return;
-  held_ ? void(*held_ += message.bytes()) : channel_->write(message.bytes());
+  if (held_) return void(*held_ += message.bytes());
+  std::string header = message.header();
+  channel_->write(std::move(header), std::move(message.body));
 }
 
 std::optional<Message> Link::take(std::deque<Message>& inbox) {
@@ -148,7 +150,7 @@ Exchange::~Exchange() {
 
 void Exchange::send(Message message) {
   message.serial = serial_;
-  link_.send(message);
+  link_.send(std::move(message));
 }
 
 reactor::Result<Message> Exchange::take() {

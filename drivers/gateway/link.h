@@ -46,7 +46,7 @@ class Link {
   void connect(const net::Destination& server);
   void received(std::string_view bytes);
   void deliver(Message message);
-  void send(const Message& message);
+  void send(Message message);
   std::optional<Message> take(std::deque<Message>& inbox);
 
   reactor::Loop& loop_;

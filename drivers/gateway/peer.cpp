@@ -99,8 +99,9 @@ std::optional<Message> Peer::next() {
   return out;
 }
 
-void Peer::send(const Message& message) {
-  if (channel_) channel_->write(message.bytes());
+void Peer::send(Message message) {
+  std::string header = message.header();
+  if (channel_) channel_->write(std::move(header), std::move(message.body));
 }
 
 bool Peer::send_with_fd(const Message& message, int fd) {

@@ -81,7 +81,7 @@ class Peer {
   bool is_gone() const { return !channel_; }
   /// None: nothing has come, or one side must first read what it was sent.
   std::optional<Message> next();
-  void send(const Message& message);
+  void send(Message message);
   /// False: not sent, because earlier messages are still on their way.
   bool send_with_fd(const Message& message, int fd);
 

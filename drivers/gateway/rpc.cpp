@@ -16,11 +16,11 @@ std::size_t padding_of(std::size_t size) {
 
 }  // namespace
 
-std::string Message::bytes() const {
+std::string Message::header() const {
   Encoder out;
   out.number(kHeaderBytes + body.size()).number(static_cast<std::uint32_t>(program));
   out.number(kProtocolVersion).number(procedure).number(static_cast<std::uint32_t>(type));
-  return out.number(serial).number(static_cast<std::uint32_t>(status)).raw(body).take();
+  return out.number(serial).number(static_cast<std::uint32_t>(status)).take();
 }
 
 std::string_view Decoder::raw(std::size_t size) {

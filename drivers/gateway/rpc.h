@@ -40,7 +40,8 @@ struct Message {
 
   bool ok() const { return status == Status::ok; }
   bool is_stream() const { return type == Type::stream || type == Type::stream_hole; }
-  std::string bytes() const;
+  std::string header() const;
+  std::string bytes() const { return header() + body; }
 };
 
 /// How calls, replies and events name a VM.

@@ -80,7 +80,7 @@ void Screens::remove_unused_sockets() {
 
 void Screens::Relay::connect(End& from, End& to, const reactor::Fd& fd) {
   const auto pass_on = [&to](std::string_view bytes) {
-    if (to) to->write(bytes);
+    if (to) to->write(std::string{bytes});
   };
   from.emplace(net::ChannelEvents{pass_on, [&from](const auto&) { from.reset(); }});
   from->accept(screens_.loop_, fcntl(fd.get(), F_DUPFD_CLOEXEC, 0));

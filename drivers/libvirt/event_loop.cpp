@@ -24,6 +24,8 @@ namespace {
 
 using Address = std::string;  ///< a sockaddr, by its bytes
 
+constexpr reactor::Duration kGatherFor{3};
+
 std::mutex mutex;  // protects `the_loop`, its members "Under the mutex", and `connecting`
 std::map<Owner, std::vector<Address>> connecting;  // the addresses that each owner connects to
 EventLoop* the_loop = nullptr;                     // see event_loop.h
@@ -140,10 +142,11 @@ struct Callbacks {
   }
 };
 
-EventLoop::EventLoop(reactor::Loop& loop) : loop_(loop), wake_(new uv_async_t) {
+EventLoop::EventLoop(reactor::Loop& loop)
+    : loop_(loop), wake_(new uv_async_t), gathered_(loop, [this] { end_gathering(); }) {
   std::signal(SIGPIPE, SIG_IGN);  // libvirt writes to sockets whose other end has gone
   wake_->data = this;
-  const auto woken = [](uv_async_t* h) { static_cast<EventLoop*>(h->data)->carry_out(); };
+  const auto woken = [](uv_async_t* h) { static_cast<EventLoop*>(h->data)->begin_gathering(); };
   INVARIANT(uv_async_init(loop_.uv(), wake_, woken) == 0);
   {
     const std::lock_guard lock{mutex};
@@ -179,6 +182,28 @@ void EventLoop::request(Request request) {
   uv_async_send(wake_);
 }
 
+// For each call to a host, libvirt stops its watch, restarts its keepalive, and starts the watch
+// again. Waking the loop for each of these would cost half as much as the call itself. So after
+// the loop has woken, it gathers such changes for a moment.
+void EventLoop::request_soon(Request request) {
+  requests_.push_back(request);
+  if (!is_gathering_) uv_async_send(wake_);
+}
+
+void EventLoop::begin_gathering() {
+  std::unique_lock lock{mutex};
+  if (!std::exchange(is_gathering_, true)) gathered_.start(kGatherFor);
+  lock.unlock();
+  carry_out();
+}
+
+void EventLoop::end_gathering() {
+  std::unique_lock lock{mutex};
+  is_gathering_ = false;
+  lock.unlock();
+  carry_out();
+}
+
 int EventLoop::add_watch(int fd, int events, virEventHandleCallback call, Freed opaque) {
   const int own = fcntl(fd, F_DUPFD_CLOEXEC, 0);
   if (own < 0) return -1;
@@ -194,7 +219,7 @@ int EventLoop::update_watch(int id, int events) {
   const auto found = watches_.find(id);
   if (found == watches_.end()) return -1;
   found->second.events = events;
-  request({.what = Request::What::watch, .id = id, .freed = {}});
+  request_soon({.what = Request::What::watch, .id = id, .freed = {}});
   return 0;
 }
 
@@ -222,7 +247,8 @@ int EventLoop::update_timeout(int id, int every_ms) {
     immediate_.insert(id);
   else
     immediate_.erase(id);
-  request({.what = Request::What::timeout, .id = id, .freed = {}});
+  const Request change{.what = Request::What::timeout, .id = id, .freed = {}};
+  every_ms > kGatherFor.count() ? request_soon(change) : request(change);
   return 0;
 }
 
@@ -303,7 +329,8 @@ void EventLoop::ready(int id, int status, int events) {
   const Watch watch = found->second;
   lock.unlock();
   const int told = to_libvirt(status, events & to_uv(watch.events));
-  if (told != 0) watch.call(id, watch.fd, told, watch.opaque.opaque);
+  if (told == 0) return carry_out();  // libvirt has changed the watch, and libuv must learn that
+  watch.call(id, watch.fd, told, watch.opaque.opaque);
 }
 
 void EventLoop::carry_out_timeout(const Request& request) {

@@ -107,9 +107,12 @@ class EventLoop {
   int update_timeout(int id, int every_ms);
   int remove_timeout(int id);
   void request(Request request);
+  void request_soon(Request request);
   void cut_handshakes(Owner owner);
 
   // On the loop.
+  void begin_gathering();
+  void end_gathering();
   void carry_out();
   void carry_out_watch(const Request& request);
   void carry_out_timeout(const Request& request);
@@ -120,6 +123,7 @@ class EventLoop {
 
   reactor::Loop& loop_;
   uv_async_t* wake_;
+  reactor::Timer gathered_;
   std::map<int, Poll*> polls_;            ///< by the watch's id; libuv's close callback frees them
   std::map<int, reactor::Timer> timers_;  ///< by the timeout's id
 
@@ -130,6 +134,7 @@ class EventLoop {
   std::vector<Request> requests_;
   int next_id_ = 1;
   bool cutting_all_ = false;
+  bool is_gathering_ = false;  ///< gathered_ runs, and will carry the requests out
 };
 
 }  // namespace drivers::libvirt

@@ -102,7 +102,7 @@ struct Channel::Connecting {
 
 struct Channel::Writing {
   uv_write_t request{};
-  std::string bytes;
+  std::vector<std::string> parts;
   static void done(uv_write_t* request, int status) {
     const std::unique_ptr<Writing> self{static_cast<Writing*>(request->data)};
     if (Channel* channel = channel_of(request->handle)) channel->written(status);
@@ -193,25 +193,34 @@ void Channel::read(uv_stream_t* stream, ssize_t size, const uv_buf_t* buffer) {
   channel->heard({buffer->base, static_cast<std::size_t>(size)});
 }
 
-void Channel::write(std::string_view bytes) {
-  if (tls_) {
-    tls_->write(bytes);
-  } else {
-    out_ += bytes;
-  }
+void Channel::write(std::string bytes, std::string more) {
+  for (std::string* part : {&bytes, &more})
+    tls_ ? tls_->write(*part) : queue(std::move(*part));
   flush();
+}
+
+void Channel::queue(std::string bytes) {
+  constexpr std::size_t kCheapToCopy = 4'096;
+  bytes_unsent_ += bytes.size();
+  if (!out_.empty() && out_.back().size() + bytes.size() <= kCheapToCopy)
+    out_.back() += bytes;
+  else if (!bytes.empty())
+    out_.push_back(std::move(bytes));
 }
 
 // While libuv writes, further bytes are collected for the next write.
 void Channel::flush() {
-  if (tls_) out_ += tls_->to_send();
+  if (tls_) queue(tls_->to_send());
   if (busy_ || out_.empty()) return;
   busy_ = true;
+  bytes_unsent_ = 0;
   auto* writing = new Writing{{}, std::exchange(out_, {})};
   writing->request.data = writing;
-  const uv_buf_t buffer =
-      uv_buf_init(writing->bytes.data(), static_cast<unsigned int>(writing->bytes.size()));
-  const int failed = uv_write(&writing->request, stream_, &buffer, 1, Writing::done);
+  std::vector<uv_buf_t> buffers;
+  for (std::string& part : writing->parts)
+    buffers.push_back(uv_buf_init(part.data(), static_cast<unsigned int>(part.size())));
+  const int failed = uv_write(&writing->request, stream_, buffers.data(),
+                              static_cast<unsigned int>(buffers.size()), Writing::done);
   if (failed != 0) delete writing;  // the read fails, too, and reports the error
 }
 

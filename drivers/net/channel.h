@@ -10,6 +10,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "drivers/pki/certificate.h"
 #include "reactor/loop.h"
@@ -60,14 +61,15 @@ class Channel {
   /// The same for a Unix socket, without TLS.
   void accept(reactor::Loop& loop, int fd);
 
-  /// Sends the bytes now, or as soon as the channel is connected.
-  void write(std::string_view bytes);
+  /// Sends the bytes now, or as soon as the channel is connected. With `more`, a large body can
+  /// follow its header without a copy.
+  void write(std::string bytes, std::string more = {});
 
   /// Stops reading from a connected channel, or continues.
   void set_reading(bool on);
 
   std::size_t bytes_received() const { return received_; }  ///< so far, before decryption
-  std::size_t bytes_unsent() const { return out_.size(); }
+  std::size_t bytes_unsent() const { return bytes_unsent_; }
   bool is_writing() const { return busy_; }
   /// True while the server has not answered the first packet of TCP.
   bool is_connecting() const { return connecting_; }
@@ -82,6 +84,7 @@ class Channel {
   void make_pipe(reactor::Loop& loop);
   void make_tcp(reactor::Loop& loop);
   void connected(int status);
+  void queue(std::string bytes);
   void flush();
   void written(int status);
   void heard(std::string_view bytes);
@@ -91,8 +94,8 @@ class Channel {
   reactor::Owned<uv_pipe_t> pipe_;
   uv_stream_t* stream_ = nullptr;  ///< points to tcp_ or pipe_
   std::unique_ptr<Tls> tls_;
-  std::string out_;  ///< bytes for the other side
-  std::size_t received_ = 0;
+  std::vector<std::string> out_;  ///< bytes for the other side
+  std::size_t bytes_unsent_ = 0, received_ = 0;
   bool connecting_ = false;
   bool busy_ = true;  ///< connecting, or writing
 };

@@ -169,7 +169,7 @@ void Proxy::Client::ring() {
 
 // Answers cost, too, because they delay those of all other hosts.
 void Proxy::Client::answer(std::string_view bytes) {
-  agent_.write(bytes);
+  agent_.write(std::string{bytes});
   pay(kCostOfCommand + Duration{bytes.size() / kBytesEachMs});
 }
 
