@@ -5,12 +5,14 @@
 #include <thread>
 #include <utility>
 
+#include "drivers/job_lock.h"
 #include "drivers/libvirt/domain_calls.h"
 #include "drivers/libvirt/inspection.h"
 #include "drivers/libvirt/snapshot_calls.h"
 #include "drivers/libvirt/state_calls.h"
 #include "drivers/os/addresses.h"
 #include "drivers/os/log.h"
+#include "drivers/xml/edits.h"
 
 namespace drivers::libvirt {
 
@@ -308,9 +310,10 @@ void Hypervisor::start(const HostId& host, const std::string& xml,
         using actors::ports::Definition;
         if (const std::string why = why_not_ours(xml); !why.empty())
           return reactor::Error{Errc::refused, why};
-        if (definition == Definition::only) return libvirt::define(conn, xml);
-        return definition == Definition::add ? libvirt::create(conn, xml)
-                                             : libvirt::start(conn, xml);
+        const std::string readable = xml::for_libvirt(job_lock::libvirt_version(conn.get()), xml);
+        if (definition == Definition::only) return libvirt::define(conn, readable);
+        return definition == Definition::add ? libvirt::create(conn, readable)
+                                             : libvirt::start(conn, readable);
       },
       std::move(done));
 }

@@ -4,6 +4,8 @@
 #include <cstdlib>
 
 #include "actors/base/text.h"
+#include "drivers/job_lock.h"
+#include "drivers/xml/edits.h"
 
 namespace drivers::libvirt {
 
@@ -112,7 +114,9 @@ std::optional<Error> remove_metadata(virDomainPtr domain, const VmSnapshot& one)
 bool redefine(virDomainPtr domain, const VmSnapshot& one, bool as_current) {
   if (one.kind == SnapshotKind::autostart)
     return virDomainIsPersistent(domain) == 0 || virDomainSetAutostart(domain, 1) == 0;
-  const char* xml = one.xml.c_str();
+  const std::string readable =
+      xml::for_libvirt(job_lock::libvirt_version(virDomainGetConnect(domain)), one.xml);
+  const char* xml = readable.c_str();
   if (one.kind == SnapshotKind::checkpoint)
     return CheckpointRef{virDomainCheckpointCreateXML(
                domain, xml, VIR_DOMAIN_CHECKPOINT_CREATE_REDEFINE)} != nullptr;

@@ -6,6 +6,21 @@
 
 namespace drivers::xml {
 
+namespace {
+
+// What the XPath finds must not be nested.
+std::string without(const char* xpath, const std::string& xml) {
+  pugi::xml_document document;
+  document.load_buffer(xml.data(), xml.size(), pugi::parse_default | pugi::parse_ws_pcdata);
+  const auto found = document.select_nodes(xpath);
+  for (const pugi::xpath_node& one : found)
+    one.attribute() ? one.parent().remove_attribute(one.attribute())
+                    : one.parent().remove_child(one.node());
+  return found.empty() ? xml : text_of(document.document_element());
+}
+
+}  // namespace
+
 std::string replace_uuid(const std::string& xml, const std::string& uuid) {
   pugi::xml_document document;
   if (!document.load_buffer(xml.data(), xml.size())) return xml;
@@ -21,13 +36,7 @@ std::string name_in(const std::string& xml) {
 }
 
 std::string without_secrets(const std::string& xml) {
-  pugi::xml_document document;
-  document.load_buffer(xml.data(), xml.size(), pugi::parse_default | pugi::parse_ws_pcdata);
-  const auto secrets = document.select_nodes("//graphics/@passwd | //source/cookies/cookie/text()");
-  for (const pugi::xpath_node& one : secrets)
-    one.attribute() ? one.parent().remove_attribute(one.attribute())
-                    : one.parent().remove_child(one.node());
-  return secrets.empty() ? xml : text_of(document.document_element());
+  return without("//graphics/@passwd | //source/cookies/cookie/text()", xml);
 }
 
 std::optional<std::string> with_appended_logs(const std::string& xml) {
@@ -44,6 +53,17 @@ std::optional<std::string> with_appended_logs(const std::string& xml) {
     file.node().append_attribute("append") = "on";
   }
   return text_of(document.document_element());
+}
+
+// libvirt leaves the same out for a live migration (qemuDomainDefFormatBufInternal). Each q35
+// machine has this watchdog, and the path of the loader says all that <firmware> says.
+std::string for_libvirt(unsigned long version, const std::string& xml) {
+  constexpr unsigned long kReadsAll = 9'002'000;
+  constexpr auto kAdded =
+      "//devices/watchdog[@model='itco'][@action='reset'][not(ancestor::metadata)] | "
+      "//os[loader/text()][not(ancestor::metadata)]/@firmware | "
+      "//os[loader/text()][not(ancestor::metadata)]/firmware";
+  return version < kReadsAll ? without(kAdded, xml) : xml;
 }
 
 std::optional<std::string> metadata_in(const std::string& xml, const std::string& uri) {

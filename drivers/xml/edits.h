@@ -15,6 +15,9 @@ std::string without_secrets(const std::string& xml);
 /// The domain with append='on' for each file that a character device writes. Otherwise the target
 /// of a migration empties these files. None: the domain needs no change.
 std::optional<std::string> with_appended_logs(const std::string& xml);
+/// A domain or snapshot without what a later libvirt has added by itself, and one of this version
+/// would refuse. The VM stays the same. 9.2.0 is 9'002'000.
+std::string for_libvirt(unsigned long version, const std::string& xml);
 /// The element of a domain's <metadata> in this namespace, without its prefix, as libvirt gives it.
 std::optional<std::string> metadata_in(const std::string& xml, const std::string& uri);
 

@@ -345,6 +345,22 @@ TEST_CASE_FIXTURE(Connected,
   CHECK(defined->error().detail.ends_with("use that software"));
 }
 
+TEST_CASE_FIXTURE(Connected, "hypervisor: a definition that libvirt 11 has written is accepted") {
+  const std::string xml =
+      "<domain type='test'><name>new</name><uuid>11111111-1111-4111-8111-111111111111</uuid>"
+      "<memory>1024</memory><os firmware='efi'><type>hvm</type>"
+      "<loader readonly='yes' type='pflash'>/OVMF_CODE.fd</loader></os><features><acpi/></features>"
+      "<devices><watchdog model='itco' action='reset'/></devices></domain>";
+  const auto defined = world.answer<Unit>(
+      [&](auto done) { hypervisor.start(kHost, xml, actors::ports::Definition::only, done); });
+  REQUIRE(defined->ok());
+  virConnectPtr connection = virConnectOpen(kTest.c_str());
+  virDomainPtr domain = virDomainLookupByName(connection, "new");
+  CHECK(virDomainUndefine(domain) == 0);
+  virDomainFree(domain);
+  virConnectClose(connection);
+}
+
 TEST_CASE("hypervisor: any call to a host without a link: unreachable") {
   World world;
   Heard heard;

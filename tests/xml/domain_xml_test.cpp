@@ -252,6 +252,23 @@ TEST_CASE("domain XML: an arriving VM appends to its log files, and all else sta
   CHECK_FALSE(with_appended_logs(with("").substr(0, 150)));
 }
 
+TEST_CASE("domain XML: libvirt 9.0 does not get what later versions add by themselves") {
+  const auto domain = [](const std::string& os, const std::string& devices) {
+    return "<domain>" + os + "<devices><disk/>" + devices + "</devices></domain>";
+  };
+  const std::string loader = "<loader>/OVMF_CODE.fd</loader></os>";
+  const std::string newer = domain("<os firmware='efi'><firmware><feature/></firmware>" + loader,
+                                   "<watchdog model='itco' action='reset'/>");
+  const std::string older = domain("<os>" + loader, "");
+  CHECK(for_libvirt(9'000'000, newer) == older);
+  CHECK(for_libvirt(11'003'000, newer) == newer);
+  CHECK(for_libvirt(9'000'000, "<domainsnapshot>" + newer + "</domainsnapshot>") ==
+        "<domainsnapshot>" + older + "</domainsnapshot>");
+  const std::string chosen = domain("<os firmware='efi'><loader secure='yes'/></os>",
+                                    "<watchdog model='itco' action='poweroff'/>");
+  CHECK(for_libvirt(9'000'000, chosen) == chosen);
+}
+
 TEST_CASE("domain XML: thousands of devices: the lists stay short, and each kind of tie is kept") {
   std::string devices;
   for (int n = 0; n < 3'000; ++n)
