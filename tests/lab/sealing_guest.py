@@ -60,9 +60,9 @@ def make_system(folder):
         subprocess.run("find . | cpio --quiet -o -H newc", shell=True, cwd=root, stdout=initrd, check=True)
 
 
-def definition(name, folder, kind="qemu", devices=""):
+def definition(name, folder, devices=""):
     """`folder` is where the hosts have the guest's system. Its console goes to NAME.log there."""
-    return f"""<domain type='{kind}'><name>{name}</name><memory unit='MiB'>256</memory>
+    return f"""<domain type='qemu'><name>{name}</name><memory unit='MiB'>256</memory>
       <os><type arch='x86_64' machine='pc-q35-7.2'>hvm</type>
         <loader readonly='yes' type='pflash'>/usr/share/OVMF/OVMF_CODE_4M.fd</loader>
         <nvram template='/usr/share/OVMF/OVMF_VARS_4M.fd'/>

@@ -13,7 +13,7 @@ import tempfile
 import time
 import unittest
 
-from story import HOSTS, ROOM_TOOL, Story, on, quick_start, room, run, sealing_guest, soon, status, together
+from story import HOSTS, LONG, ROOM_TOOL, Story, on, quick_start, room, run, sealing_guest, soon, status, together
 
 # The machines are emulated, and about twenty times slower than real ones. The test does not wait ten minutes for a person.
 SETTINGS = """
@@ -180,23 +180,23 @@ class Room(Story):
         def reports():
             found = sealing_guest.reports_in(on("srv1", f"cat -v {IMAGES}/win.log"))
             return found if len(found) >= count else None
-        found = soon(reports, f"boot {count} of win")
+        found = soon(reports, f"boot {count} of win", 2 * LONG)
         self.assertEqual(len(found[0][0]), 16)
         self.assertEqual(found, [(found[0][0], boot + 1) for boot in range(count)])
 
+    # UEFI in KVM crashes the room's emulator (docs/lab.md). So this guest is emulated twice, and boots for minutes.
     def test_6_then_a_secret_in_a_tpm_outlives_a_move_and_a_new_definition(self):
         with tempfile.TemporaryDirectory() as folder:
             sealing_guest.make_system(folder)
             run("sh", "-c", f'tar -C "$1" -c . | "$0" in srv1 tar -C {IMAGES} -x --no-overwrite-dir', ROOM_TOOL, folder, limit=600)
         on("srv1", "nemuri inhibit srv2 --what sleep; cat >win.xml; nemuri create win.xml --on srv1",
-           input=sealing_guest.definition("win", IMAGES, "kvm"))
+           input=sealing_guest.definition("win", IMAGES))
         self.sealed_boots(1)
-        on("srv1", "nemuri stop --now win; nemuri recover win --on srv2 --yes; nemuri start win")
-        self.sealed_boots(2)
+        on("srv1", "nemuri stop --now win; nemuri recover win --on srv2 --yes")
         self.assertEqual(on("srv1", "find /var/lib/libvirt/swtpm -name '*.permall'"), "")
-        on("srv1", 'export LIBVIRT_DEFAULT_URI=$(nemuri uri); virsh destroy win; virsh dumpxml win >win.xml; '
+        on("srv1", 'export LIBVIRT_DEFAULT_URI=$(nemuri uri); virsh dumpxml win >win.xml; '
                    'virsh undefine win --keep-nvram --keep-tpm; virsh define win.xml; virsh start win')
-        self.sealed_boots(3)
+        self.sealed_boots(2)
         self.assertEqual(on("srv2", "virsh domstate win").strip(), "running")
         variables = on("srv2", "sha256sum </var/lib/libvirt/qemu/nvram/win_VARS.fd")
         copy = r"""grep -hoP '"content":"\K\w+' -r /var/lib/nemuri/definitions | sed -n 1p | basenc -d --base16 | zcat | sha256sum"""
@@ -211,7 +211,7 @@ class Room(Story):
         self.said(begun, text="`nemuri recover` is done")
         soon(lambda: ("faulty", "srv2", "raised") in self.alerts(), "an alert")
         self.assertRegex(" ".join(on("srv1", "nemuri recover --yes srv2").split()), "TPM state is .* old")
-        self.sealed_boots(4)
+        self.sealed_boots(3)
         on("srv1", "nemuri stop --now win; nemuri inhibit --end srv2")
         room("on", "srv2")
         self.runs_well_on("srv1")

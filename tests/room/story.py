@@ -42,8 +42,8 @@ def together(*jobs):
         return [job.result() for job in [threads.submit(job) for job in jobs]]
 
 
-def soon(condition, what):
-    return until(lambda: condition() or time.sleep(5), LONG, what)
+def soon(condition, what, limit=LONG):
+    return until(lambda: condition() or time.sleep(5), limit, what)
 
 
 def quick_start(block):
