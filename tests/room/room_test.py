@@ -184,7 +184,7 @@ class Room(Story):
         self.assertEqual(len(found[0][0]), 16)
         self.assertEqual(found, [(found[0][0], boot + 1) for boot in range(count)])
 
-    # UEFI in KVM crashes the room's emulator (docs/lab.md). So this guest is emulated twice, and boots for minutes.
+    # This guest runs without KVM, because UEFI in KVM crashes the room's emulator (docs/lab.md). So a boot takes minutes.
     def test_6_then_a_secret_in_a_tpm_outlives_a_move_and_a_new_definition(self):
         with tempfile.TemporaryDirectory() as folder:
             sealing_guest.make_system(folder)
