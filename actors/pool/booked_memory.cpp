@@ -19,11 +19,16 @@ Kib Pool::memory_to_copy(const VmId& id) const {
   return used > Kib{} ? std::min(used + huge_pages, vm.max_memory) : vm.max_memory;
 }
 
-// VMs that start there, or that somebody else migrates, need their memory, too.
 Kib Pool::full_memory_of(const Host& host) const {
-  Kib others;
+  Kib to_come;
   for (const auto& [vm, start] : host.starts)
-    if (!host.use.residents.contains(vm)) others += start.memory();
+    if (!host.use.residents.contains(vm)) to_come += start.memory();
+  return to_come + memory_of_guests(host);
+}
+
+// A VM that somebody else migrates needs its memory, too, and so does the rest of a lost one.
+Kib Pool::memory_of_guests(const Host& host) const {
+  Kib others;
   for (const VmId& vm : host.watched()) {
     const Copy& copy = inventory.at(vm).on(host.name());
     const bool counted =

@@ -30,7 +30,7 @@ Kib lack_of_memory(const Host& host, Kib excess, Kib cold) {
 bool is_short_of_memory(const Pool& pool, const Host& host) {
   constexpr std::int64_t kFreeForExcess = 8;
   if (host.actor.state() != HostState::awake || host.use.residents.empty()) return false;
-  const Kib excess = pool.memory_of_residents(host) - memory_for_vms(pool, host);
+  const Kib excess = pool.memory_of_guests(host) - memory_for_vms(pool, host);
   if (excess <= Kib{}) return false;
   const Kib lack = lack_of_memory(host, excess, host.use.reclaimable);
   if (lack <= Kib{}) return false;

@@ -397,7 +397,9 @@ struct Pool {
                                const Load& ahead = {}) const;
   /// How much more than `memory_reserve` the host's other programs use.
   Kib beyond_reserve(const Host& host) const;
-  /// The part of full_memory_of() that is not about VMs that are still to come.
+  /// The part of full_memory_of() that is not about VMs that are still to start.
+  Kib memory_of_guests(const Host& host) const;
+  /// The part of that which is about `use.residents`.
   Kib memory_of_residents(const Host& host) const;
   /// The CPU and memory that the VM needs on a host.
   Load need_of(const VmId& id) const;

@@ -107,3 +107,26 @@ TEST_CASE("memory pause: a VM that is migrated by hand is resumed, too") {
   world.move("grower", "s1");
   CHECK(world.run_until([&] { return runs_only_on(world, "s1"); }, 1min));
 }
+
+TEST_CASE("memory pause: the rest of a lost VM fills a host as any other VM does") {
+  Settings settings = pool_of(1, 1);
+  for (HostConfig& host : settings.hosts)
+    host.may_sleep = false;
+  World world{settings, 20s};
+  world.hardware("wh1").memory = {16 << 20};
+  world.add("lost", "wh1", 50, 8);
+  world.run(15s);
+  world.move("lost", "s1", ports::MigrationMode::postcopy);
+  world.break_postcopy("lost");
+  world.fail("s1", FaultKind::host_crash);
+  world.run(10s);
+  world.mend("s1", FaultKind::host_crash);
+  world.run(10min);
+  REQUIRE(world.count("lost", other_end_missing) == 1);
+
+  world.define({.name = "grower", .on = {"wh1"}, .memory = {12 << 20}, .resident_pct = 40});
+  world.add("grower", "wh1", 50);
+  world.run(1min);
+  world.sim().need(world.vm_at("grower"), {.need = {11 << 20}});
+  CHECK(world.run_until([&] { return runs_only_on(world, "s1"); }));
+}
