@@ -48,6 +48,11 @@ void Recorder::record(Host& host) {
     const std::optional<Mcores> load = host.load.end_slot(vm);
     if (!load) continue;
     LoadHistory& history = pool_.history.vms[vm];
+    // The last controller has recorded this slot. Another load would make all others look older.
+    if (history.length() > 0 && history.last_slot() == pool_.history.slot) {
+      host.load.expect(vm, history.outlook());
+      continue;
+    }
     if (context_.now - context_.leads_since < 2 * kSlot)
       bridge_restart(history, pool_.history.slot);
     const bool moves = host.use.moves > 0 && pool_.migration_of(vm);

@@ -92,6 +92,23 @@ TEST_CASE("history: it follows a VM to another host, and survives a restart") {
   world.check_replays();
 }
 
+TEST_CASE("history: a quick restart moves no load to another time") {
+  World world{pool_of(1, 0)};
+  world.add("a", "wh1");
+  world.add("b", "wh1");
+  world.run(2min);
+  const auto first_slot = [&] {
+    return world.pool().history.find(vm_id("a"))->periods_since(0).front().first_slot;
+  };
+  const std::int64_t first = first_slot();
+  world.load_all(900);  // a lack of CPU saves the history at once
+  REQUIRE(world.run_until([&] { return world.count("a", ReasonCode::lacks_cpu) == 1; }));
+  world.run(2s);
+  world.run_without_controller(2s);
+  world.run(2min);
+  CHECK(first_slot() == first);
+}
+
 TEST_CASE("history: that of a deleted VM is forgotten") {
   World world{pool_of(1, 0)};
   world.add("a", "wh1");
