@@ -30,6 +30,19 @@ bool may_still_exist(const Pool& pool, const ports::KeptDefinition& kept) {
          (!is_usable(host->second.actor.state()) || host->second.actor.record().is_dead());
 }
 
+// A host that exports a folder has the very file that its clients see. Folders and devices on
+// shared storage may look local, so their status tells nothing. None: the answers do not tell.
+std::optional<bool> is_twin(const ports::ResourceStatus* file, const ports::ResourceStatus* other) {
+  using enum ports::Condition;
+  if (!other) return std::nullopt;
+  if (other->condition == missing) return false;
+  if (other->condition == local_file) return true;
+  if (!file) return std::nullopt;
+  if (other->condition == exported_file) return !is_shared_file(*file);
+  if (is_shared_file(*other)) return file->condition == local_file;
+  return std::nullopt;
+}
+
 }  // namespace
 
 std::optional<ports::PoolVm> Broker::find(const VmId& vm) const {
@@ -158,6 +171,23 @@ std::vector<HostId> Broker::hosts_with_volume(const std::string& end_of_path) co
     const auto is_it = [&](const std::string& path) { return path.ends_with(end_of_path); };
     return facts.local_volumes && std::ranges::any_of(*facts.local_volumes, is_it);
   });
+}
+
+ports::Broker::Later<std::vector<HostId>> Broker::hosts_with_twin(const HostId& host,
+                                                                  const std::string& path) {
+  const auto out = std::make_shared<std::optional<std::vector<HostId>>>();
+  const ports::Resource file{.id = path, .writable = true};
+  controller_.survey({file}, [=, this](const Survey& survey) {
+    const std::vector<HostId> reported = hosts_with_volume(path);
+    std::vector<HostId> twins = all_hosts();
+    std::erase_if(twins, [&](const HostId& other) {
+      return other == host ||
+             !is_twin(status_in(survey, host, file), status_in(survey, other, file))
+                  .value_or(std::ranges::contains(reported, other));
+    });
+    *out = std::move(twins);
+  });
+  return out;
 }
 
 // A migration polls its hosts itself, and counts their answers.

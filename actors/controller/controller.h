@@ -73,6 +73,10 @@ class Controller final : public ports::HypervisorListener, public ports::StoreLi
   /// this call, and at the latest after twice kProbeTimeout.
   void check_hosts(const ports::DefinitionSummary& new_vm,
                    std::function<void(const Suitability&)> done);
+  /// Asks the agents of all awake hosts about these resources; see Surveyor::ask().
+  void survey(std::vector<ports::Resource> resources, Surveyor::Done done) {
+    surveyor_.ask(std::move(resources), {}, std::move(done));
+  }
   /// Keeps the definition for the input::CreateAsked that follows. A client's start needs no `xml`.
   void keep_definition(const ports::DefinitionSummary& vm, std::string xml);
   /// Makes a plan for `nemuri recover`. This and definitions() need Ports::definitions.
@@ -180,12 +184,8 @@ class Controller final : public ports::HypervisorListener, public ports::StoreLi
   Surveyor surveyor_{loop_, ports_.commands, reconciler_};
   repair::FactCollector collector_;
   std::vector<Input> inbox_;
-  struct NewVm {
-    std::string xml;
-    std::vector<ports::Resource> resources;
-  };
-  std::map<VmId, NewVm> new_vms_;              ///< those that are to be created
-  std::map<VmId, std::string> failed_starts_;  ///< as in Turn, until the Broker takes them
+  std::map<VmId, ports::Description> new_vms_;  ///< those that are to be created
+  std::map<VmId, std::string> failed_starts_;   ///< as in Turn, until the Broker takes them
   /// The running Hypervisor::look_up() calls. The value is true if the call must be repeated.
   std::map<std::pair<HostId, VmId>, bool> status_reads_;
   std::list<input::Searched> searches_;

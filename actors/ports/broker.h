@@ -3,6 +3,8 @@
 // No function calls back; the driver asks again at the end of each turn. Source: design.md §12.
 #pragma once
 
+#include <memory>
+
 #include "actors/ports/definitions.h"
 
 namespace actors::ports {
@@ -55,6 +57,9 @@ struct Grant {
 class Broker {
  public:
   using Ticket = std::int64_t;
+  /// Gets its value at the latest after twice kProbeTimeout.
+  template <class T>
+  using Later = std::shared_ptr<const std::optional<T>>;
   virtual ~Broker() = default;
 
   /// False while a new controller does not know all VMs yet.
@@ -84,6 +89,11 @@ class Broker {
                                                 bool is_storage_pool) const = 0;
   /// The hosts with a local volume whose path ends with this.
   virtual std::vector<HostId> hosts_with_volume(const std::string& end_of_path) const = 0;
+
+  /// The other hosts that have another file than `host` at this path. The agents are asked now; for
+  /// a host without an answer, its last report counts.
+  virtual Later<std::vector<HostId>> hosts_with_twin(const HostId& host,
+                                                     const std::string& path) = 0;
 
   virtual Ticket claim(Claim claim) = 0;
   /// None: the claim still waits. Errors: refused, vanished (no such VM).

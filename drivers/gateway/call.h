@@ -104,7 +104,7 @@ class Call {
   /// Leaves the host for the change in `answered_by_`, unless it returns an error.
   Reply find_host_for_change();
   /// Says why the client may mean the volume of another host than this one. None: it does not.
-  std::optional<std::string> why_ambiguous(const HostId& host) const;
+  reactor::Task<std::optional<std::string>> why_ambiguous(HostId host);
 
   // These are in storage_state.cpp.
   /// Says why the host knows nothing of this call's storage. None: it may answer.

@@ -114,8 +114,9 @@ Call::Reply Call::change_volume() {
   if (!found.ok()) co_return found;
   const HostId host = answered_by_;
   const bool loses_data = !creates && request_.procedure != proc::storage_vol_download;
-  if (const auto why = loses_data ? why_ambiguous(host) : std::nullopt)
-    co_return failure(VIR_ERR_OPERATION_FAILED, *why);
+  if (loses_data)
+    if (const auto why = co_await why_ambiguous(host))
+      co_return failure(VIR_ERR_OPERATION_FAILED, *why);
   if (const auto woken = co_await wake(host); !woken.ok()) co_return failure(woken.error());
   if (const auto refusal = co_await why_not_ask(host, request_)) co_return failure(*refusal);
   if (creates) co_await refresh_volumes(host);
@@ -166,19 +167,24 @@ Call::Reply Call::find_host_for_change() {
       Encoder{}.text(object_of(request_).name).uuid({}).call(proc::storage_pool_is_active));
 }
 
-std::optional<std::string> Call::why_ambiguous(const HostId& host) const {
+// While a VM names the volume, the client may well mean an unused one of that name elsewhere.
+reactor::Task<std::optional<std::string>> Call::why_ambiguous(HostId host) {
   const std::string key = volume_of(request_);
-  const auto seen = shared_.volumes.find(key);
-  const bool is_certain =
-      seen != shared_.volumes.end() && seen->second.is_certain && seen->second.host == host;
-  if (is_certain || !key.starts_with('/') || owner_of_volume(key) == host) return std::nullopt;
-  Hosts holders = holders_of(key);
-  holders.append_range(users_of(key));
-  if (seen != shared_.volumes.end()) holders.append_range(seen->second.users);
-  std::erase(holders, host);
-  if (holders.empty()) return std::nullopt;
-  return host.text + " and " + holders.front().text + " each have their own " +
-         actors::in_quotes(key) + "; use virsh on the host that you mean";
+  if (!key.starts_with('/') || owner_of_volume(key) == host) co_return std::nullopt;
+  Hosts others = users_of(key);
+  if (const auto seen = shared_.volumes.find(key); seen != shared_.volumes.end()) {
+    if (seen->second.is_certain && seen->second.host == host && others.empty())
+      co_return std::nullopt;
+    others.append_range(seen->second.users);
+  }
+  std::erase(others, host);
+  const auto twins = broker_.hosts_with_twin(host, key);
+  while (!*twins)
+    co_await kNextPoll;
+  others.insert_range(others.begin(), **twins);
+  if (others.empty()) co_return std::nullopt;
+  co_return host.text + " and " + others.front().text + " each have their own " +
+      actors::in_quotes(key) + "; use virsh on the host that you mean";
 }
 
 }  // namespace drivers::gateway

@@ -115,6 +115,27 @@ class SharedObjects(ToolsTest):
         for host in ("h1", "h2"):
             self.on(host, f"test -e {path}")
 
+    def test_a_volume_is_not_deleted_while_another_host_has_a_new_one_at_its_path(self):
+        folder = "/var/lib/libvirt/young"
+        self.begin()
+        for host in ("h1", "h2"):
+            self.virsh(host, f"pool-define-as young dir --target {folder}; pool-start --build young")
+        for name, keeper in (("unused.raw", "h1"), ("used.raw", "h2")):
+            for host in ("h1", "h2"):
+                self.virsh(host, f"vol-create-as young {name} 1M")
+            if name == "used.raw":
+                self.virsh("h1", "define", self.file("vm.xml", tiny_vm("user", disk(f"{folder}/{name}", "raw"))))
+                until(lambda: "user" in self.pool("list --all --name"), 30, "nemuri knows the VM")
+                self.pool("desc user --config kept")  # so nemuri has read the definition
+            for change in (f"vol-delete {name} --pool young", f"vol-wipe {folder}/{name}"):
+                self.assertRegex(self.pool(change, check=False), "h[12] and h[12] each have their own")
+            for host in ("h1", "h2"):
+                self.on(host, f"test -e {folder}/{name}")
+            self.virsh({"h1": "h2", "h2": "h1"}[keeper], f"vol-delete {name} --pool young")
+            self.pool("undefine user", check=False)
+            self.pool(f"vol-delete {name} --pool young")
+            self.on(keeper, f"test ! -e {folder}/{name}")
+
     def test_a_host_whose_storage_pool_is_not_active_does_not_call_a_volume_missing(self):
         self.begin()
         self.pool("vol-create-as shared db.raw 1M")
