@@ -1,4 +1,6 @@
 // The commands for VMs: place, create, start, stop, migrate.
+#include <fmt/format.h>
+
 #include "actors/base/text.h"
 #include "actors/commands/commands.h"
 #include "actors/policy/cluster_view.h"
@@ -108,6 +110,18 @@ void count_new_vms(const Pool& pool, ClusterView& cluster) {
 }
 
 reactor::Error lacks_room(const Pool& pool, const Suitability& hosts) {
+  const auto& all = pool.in_order();
+  const auto may_suit = [&](const Host* host) { return hosts.is_possible(host->name()); };
+  const auto is_open = [&](const Host* host) {
+    return may_suit(host) && !host->actor.in_maintenance();
+  };
+  const auto suited = std::ranges::find_if(all, may_suit);
+  if (suited != all.end() && !std::ranges::all_of(all, may_suit) &&
+      std::ranges::none_of(all, is_open))
+    return refusal(
+        fmt::format("only hosts in maintenance have the disks and networks of this VM; "
+                    "type `nemuri maintenance --end {}`",
+                    (*suited)->name().text));
   std::string why = "no host that the rules allow has room for this VM";
   for (const Host* host : pool.in_order())
     if (const auto lack = hosts.lack_on(host->name()); lack && !hosts.is_possible(host->name())) {

@@ -233,7 +233,7 @@ void Controller::keep_definition(const ports::DefinitionSummary& vm, std::string
   std::erase_if(new_vms_, [this](const auto& kept) {
     return !reconciler().pool().host_of_start(kept.first);
   });
-  new_vms_[vm.needs.vm] = {std::move(xml), vm.resources};
+  new_vms_[vm.needs.vm] = {.xml = std::move(xml), .summary = vm};
 }
 
 // These functions are not in the header, because every use of an Input is slow to compile.

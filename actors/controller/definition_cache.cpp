@@ -134,38 +134,40 @@ void DefinitionCache::read(reactor::Instant now, const Pool& pool, const HostId&
                            const VmId& vm, const std::function<void()>& done) {
   const Version version = version_of(pool, host, vm);
   reads_[vm] = {version, now + read_interval(pool)};
-  hypervisor_.describe(host, vm, [=, this, &pool, runs = pool.vms.contains(vm)](const auto& read) {
-    auto next = read.ok() ? definition_of(vm, host, read.value()) : std::nullopt;
-    if (!next || is_in_transit(pool, vm)) return done();
-    const KeptDefinition* kept = definitions_.find(vm);
-    next->runs = runs;
-    if (kept) next->unmovable = kept->unmovable;
-    if (kept && !next->summary.state_files.empty()) next->state = kept->state;
-    if (pool.vms.contains(vm)) next->unmovable = tie_of(pool.vms.at(vm));
-    if (kept && (kept->outdated_on != host || (kept->host == host && !runs)))
-      next->outdated_on = kept->outdated_on;
-    if (definitions_.put(vm, *std::move(next)).ok()) copy_state(pool, vm, version);
-    done();
-  });
+  hypervisor_.describe_at_rest(
+      host, vm, [=, this, &pool, runs = pool.vms.contains(vm)](const auto& read) {
+        auto next = read.ok() ? definition_of(vm, host, read.value()) : std::nullopt;
+        if (!next || is_in_transit(pool, vm)) return done();
+        const KeptDefinition* kept = definitions_.find(vm);
+        next->runs = runs;
+        if (kept) next->unmovable = kept->unmovable;
+        if (kept && !next->summary.state_files.empty()) next->state = kept->state;
+        if (pool.vms.contains(vm)) next->unmovable = tie_of(pool.vms.at(vm));
+        if (kept && (kept->outdated_on != host || (kept->host == host && !runs)))
+          next->outdated_on = kept->outdated_on;
+        definitions_.put(vm, *std::move(next)).ok() ? copy_state(pool, vm, version, done) : done();
+      });
 }
 
 // Only a VM that runs changes its state files. So they are read when its agent has seen a change,
 // and when the VM has started, stopped or moved. After a failure, the next read() tries again.
-void DefinitionCache::copy_state(const Pool& pool, const VmId& vm, const Version& version) {
+void DefinitionCache::copy_state(const Pool& pool, const VmId& vm, const Version& version,
+                                 const std::function<void()>& done) {
   const KeptDefinition& kept = *definitions_.find(vm);
   const auto last = copied_.find(vm);
   const bool is_current = last != copied_.end() && last->second == version && kept.has_state_copy();
-  if (kept.summary.state_files.empty() || is_current) return;
+  if (kept.summary.state_files.empty() || is_current) return done();
   hypervisor_.read_files(
       version.host, kept.summary.state_files,
-      [this, &pool, vm, version, began = wall_](const reactor::Result<ports::StateFiles>& files) {
+      [=, this, &pool, began = wall_](const reactor::Result<ports::StateFiles>& files) {
         // A migration or an undefine may have deleted the files before they were read.
         const KeptDefinition* now = definitions_.find(vm);
-        if (!files.ok() || !now || source_of(pool, vm, pool.inventory.at(vm)) != version.host)
-          return;
-        KeptDefinition next = *now;
-        next.state = {files.value(), began};
-        if (definitions_.put(vm, std::move(next)).ok()) copied_[vm] = version;
+        if (files.ok() && now && source_of(pool, vm, pool.inventory.at(vm)) == version.host) {
+          KeptDefinition next = *now;
+          next.state = {files.value(), began};
+          if (definitions_.put(vm, std::move(next)).ok()) copied_[vm] = version;
+        }
+        done();
       });
 }
 
@@ -219,6 +221,23 @@ std::optional<reactor::Error> DefinitionCache::lacks_definition(const VmRepair& 
       (kept && kept->summary.disks_digest == vm.disks_digest))
     return std::nullopt;
   return reactor::Error{reactor::Errc::refused, "this controller lacks the chosen definition"};
+}
+
+// The host may die before the definition is first read. An earlier VM with this UUID has left its
+// state files, so their copy stays.
+void DefinitionCache::create(const HostId& host, const ports::Description& vm,
+                             const ports::Done<reactor::Unit>& done) {
+  hypervisor_.start(host, vm.xml, ports::Definition::add, [=, this](const auto& result) {
+    const VmId& id = vm.summary->needs.vm;
+    const KeptDefinition* kept = definitions_.find(id);
+    if (result.ok() && (!kept || kept->gone_at)) {
+      KeptDefinition first = definition_of(id, host, vm).value();
+      first.runs = true;
+      if (kept) first.state = kept->state;
+      (void)definitions_.put(id, std::move(first));
+    }
+    done(result);
+  });
 }
 
 void DefinitionCache::use(const VmRepair& vm, const HostId& host, ports::Definition how,

@@ -18,7 +18,7 @@ class DefinitionCache {
 
   /// `wall`: the time since 1970.
   void tick(reactor::Instant now, reactor::Duration wall, const Pool& pool);
-  /// Reads this definition at once.
+  /// Reads this definition at once, and the state files if they may have changed.
   void refresh(reactor::Instant now, const Pool& pool, const VmId& vm,
                const std::function<void()>& done);
   /// Saves the definitions that the steps will use, before a step removes them from their hosts.
@@ -26,6 +26,9 @@ class DefinitionCache {
   void prepare(const Findings& findings, const ports::Done<reactor::Unit>& done);
   /// Set if a step needs a definition, and the kept one lacks the disks that the operator saw.
   std::optional<reactor::Error> lacks_definition(const VmRepair& vm) const;
+  /// Defines and starts a new VM, and keeps its definition. `vm` needs a summary.
+  void create(const HostId& host, const ports::Description& vm,
+              const ports::Done<reactor::Unit>& done);
   /// Defines or starts the VM from its kept definition.
   void use(const VmRepair& vm, const HostId& host, ports::Definition how,
            const ports::Done<reactor::Unit>& done);
@@ -49,7 +52,8 @@ class DefinitionCache {
   std::optional<HostId> source_of(const Pool& pool, const VmId& id, const VmEntry& vm) const;
   void read(reactor::Instant now, const Pool& pool, const HostId& host, const VmId& vm,
             const std::function<void()>& done);
-  void copy_state(const Pool& pool, const VmId& vm, const Version& version);
+  void copy_state(const Pool& pool, const VmId& vm, const Version& version,
+                  const std::function<void()>& done);
   void forget_deleted(reactor::Duration wall, const Pool& pool);
 
   ports::Hypervisor& hypervisor_;

@@ -285,8 +285,9 @@ void Controller::carry_out(const effect::Create& effect) {
   const auto& repair = reconciler_.pool().repair;
   if (repair && repair->does(RepairAction::create, effect.vm))
     return cache_->use(*repair->current(), effect.host, ports::Definition::add, reporter(effect));
-  ports_.hypervisor.start(effect.host, new_vms_[effect.vm].xml, ports::Definition::add,
-                          reporter(effect));
+  const ports::Description& vm = new_vms_[effect.vm];
+  if (ports_.definitions && vm.summary) return cache_->create(effect.host, vm, reporter(effect));
+  ports_.hypervisor.start(effect.host, vm.xml, ports::Definition::add, reporter(effect));
 }
 
 // The repair does not change while it waits for the result of an effect.

@@ -98,7 +98,7 @@ void Controller::carry_out(const effect::CheckStart& effect) {
     else if (kept && reconciler_.pool().is_in_repair(effect.vm))
       resources = kept->summary.resources;
     else if (new_vms_.contains(effect.vm))
-      resources = new_vms_.at(effect.vm).resources;
+      resources = new_vms_.at(effect.vm).summary->resources;
     surveyor_.ask(resources, effect.host, [=, this](const Survey& survey) {
       put(input::StartChecked{effect.host, effect.vm, answers_of(effect.host, resources, survey)});
     });

@@ -37,23 +37,13 @@ const ports::ResourceStatus* answer_about(const StateFile& file, const Survey& s
   return status && status->condition != ports::Condition::timeout ? status : nullptr;
 }
 
-// A VM keeps the path of its UEFI variables when it is renamed, and a new VM can get its old name.
-const KeptDefinition* other_user_of(const ports::Definitions& kept, const VmId& vm,
-                                    const HostId& host, const std::string& path) {
-  for (const auto& [id, other] : kept.all())
-    if (id != vm && other.host == host && !other.gone_at &&
-        std::ranges::contains(other.summary.state_files, path))
-      return &other;
-  return nullptr;
-}
-
 }  // namespace
 
 // A later step defines the VM, so its definition is kept; see DefinitionCache::lacks_definition().
 void Controller::copy_files(const VmId& vm, const RepairStep& step, const ports::Done<Unit>& done) {
   const KeptDefinition& kept = *definitions().find(vm);
   for (const std::string& path : kept.summary.state_files)
-    if (const KeptDefinition* other = other_user_of(definitions(), vm, step.host, path))
+    if (const KeptDefinition* other = definitions().other_user_of(vm, step.host, path))
       return done(Error{Errc::refused, as_name(other->name) + " keeps its own UEFI variables in " +
                                            in_quotes(path) +
                                            " there; give one of the two VMs another path"});
@@ -71,9 +61,9 @@ void Controller::copy_files(const VmId& vm, const RepairStep& step, const ports:
 // is the VM's last host, or if all hosts share the folder.
 void Controller::restore_files(const KeptDefinition& kept, const HostId& host,
                                const ports::Done<Unit>& done) {
-  if (!kept.has_state_copy())
+  const StateFiles files = kept.copied_files();
+  if (files.empty())
     return done(Error{Errc::refused, "this controller lacks the copy of these files"});
-  const StateFiles files = those_that_exist(kept.state->files);
   const bool is_last_host = kept.host == host;
   const Duration read_at = kept.state->read_at;
   surveyor_.ask(questions_about(files), host, [=, this](const Survey& survey) {
@@ -113,7 +103,7 @@ void Controller::wipe_files(const VmId& vm, const HostId& host, const ports::Don
   StateFiles files;
   if (const KeptDefinition* kept = definitions().find(vm))
     for (const std::string& path : kept->summary.state_files)
-      if (!other_user_of(definitions(), vm, host, path)) files.push_back({path});
+      if (!definitions().other_user_of(vm, host, path)) files.push_back({path});
   surveyor_.ask(questions_about(files), host, [=, this](const Survey& survey) {
     StateFiles to_delete = files;
     std::erase_if(to_delete, [&](const StateFile& file) {

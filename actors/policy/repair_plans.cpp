@@ -144,12 +144,30 @@ class Assessor {
     return !dead_ && kept && kept->outdated_on == kept->host;
   }
 
+  // A VM that was undefined may have left its files on its host. They are newer than the copy.
+  KeptState state_of(const VmId& vm, const KeptDefinition& kept,
+                     const std::vector<std::string>& files) const {
+    const auto is_at_home = [&](const std::string& file) {
+      const ports::ResourceStatus* status =
+          status_in(findings_.survey, kept.host, as_resource(file));
+      return status && is_local_file(status->condition) &&
+             !definitions_.other_user_of(vm, kept.host, file);
+    };
+    if (pool_.connected(kept.host) && std::ranges::all_of(files, is_at_home))
+      return {files, kept.host};
+    KeptState out;
+    for (const ports::StateFile& file : kept.copied_files())
+      out.files.push_back(file.path);
+    if (kept.state) out.age = std::max(wall_ - kept.state->read_at, Duration{});
+    return out;
+  }
+
   void add_kept(Case& one, const KeptDefinition& kept) const {
     VmFacts& vm = one.facts;
     one.definitions[{}] = kept;
     vm.kept = summary_of(kept);
     vm.kept_from = kept.host;
-    if (kept.has_state_copy()) vm.state_age = std::max(wall_ - kept.state->read_at, Duration{});
+    vm.kept_state = state_of(one.vm, kept, vm.kept->state_files);
     vm.kept_snapshots = !kept.snapshots.empty();
     if (!pool_.hosts.contains(kept.host)) vm.unlisted = kept.host;
     vm.kept_from_dead = vm.unlisted || (is_dead(pool_, kept.host, dead_) && !kept.gone_at);

@@ -256,6 +256,10 @@ void Alerts::take_vm(Instant now, const Change& change) {
   }
   if (is_gone && (code == lost || code == left_behind)) raise(AlertKind::lost, change, now, now);
   if (!is_gone) clear(AlertKind::lost, change.id, change.reason);
+  // A VM that is made again from a file gets a new UUID.
+  for (const Open& one : open_)
+    if (code == first_seen && one.alert.kind == AlertKind::lost && one.alert.name == change.name)
+      clear(AlertKind::lost, one.alert.id, change.reason);
   if (code == runs_on_both || code == shares_disk) raise(AlertKind::twice, change, now, now);
   if (old_cause_is_gone(change)) clear(AlertKind::twice, change.id, change.reason);
   if (is_gone || code == snapshots_restored) clear(AlertKind::snapshots, change.id, change.reason);

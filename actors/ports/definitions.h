@@ -73,6 +73,12 @@ struct KeptDefinition {
   bool has_state_copy() const {
     return state && std::ranges::equal(state->files, summary.state_files, {}, &StateFile::path);
   }
+  /// The files of which `state` has a copy. It lacks those that did not exist yet when it was read.
+  StateFiles copied_files() const {
+    StateFiles out = has_state_copy() ? state->files : StateFiles{};
+    std::erase_if(out, [](const StateFile& file) { return file.content.empty(); });
+    return out;
+  }
   static void fields(auto& archive, auto& self) {
     archive("host", self.host)("name", self.name)("runs", self.runs)("autostart", self.autostart);
     archive("unmovable", self.unmovable)("outdated_on", self.outdated_on);
@@ -90,6 +96,16 @@ class Definitions {
   /// Null: none is kept.
   const KeptDefinition* find(const VmId& vm) const {
     return all_.contains(vm) ? &all_.at(vm) : nullptr;
+  }
+  /// Another VM that has this state file on this host. A VM keeps the path of its UEFI variables
+  /// when it is renamed, and a new VM can get its old name. Null: there is none.
+  const KeptDefinition* other_user_of(const VmId& vm, const HostId& host,
+                                      const std::string& path) const {
+    for (const auto& [id, other] : all_)
+      if (id != vm && other.host == host && !other.gone_at &&
+          std::ranges::contains(other.summary.state_files, path))
+        return &other;
+    return nullptr;
   }
   /// Does not wait for the disk. Errors, which are also logged: refused (the host is over its
   /// limit).

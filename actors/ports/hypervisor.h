@@ -103,6 +103,10 @@ class Hypervisor : public Migrator {
   /// Reads the domain's definition and snapshots. Errors: busy (the VM runs there, and
   /// somebody migrates it), refused, unreachable.
   virtual void describe(const HostId& host, const VmId& vm, Done<Description> done) = 0;
+  /// The same for a VM that is known to rest. It saves the calls that look for a migration.
+  virtual void describe_at_rest(const HostId& host, const VmId& vm, Done<Description> done) {
+    describe(host, vm, std::move(done));
+  }
 
   /// Removes the metadata of all snapshots, if it is still equal to `saved`. Errors: busy (nothing
   /// was removed), unreachable, outcome_unknown.

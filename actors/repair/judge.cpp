@@ -46,9 +46,10 @@ class Judge {
     if (vm_.silent)
       return plan_.refuse(
           "may be on {0}, which does not answer. Repair or wake {0}. If it is off for "
-          "good, type `nemuri recover {0}`. If it is off, and you recover another host first, type "
+          "good, type `nemuri recover {0}{1}`. If it is off, and you recover another host first, "
+          "type "
           "`nemuri maintenance --no-wait {0}`, and try again.",
-          vm_.silent->text);
+          vm_.silent->text, options_.host_is_off ? " --host-is-off" : "");
     if (vm_.unlisted && complete_.empty() && !options_.host_is_off)
       return plan_.refuse(
           "may run on {0}, which conf.yaml no longer names. If {0} is off, add "
@@ -192,6 +193,13 @@ class Judge {
 };
 
 }  // namespace
+
+std::vector<std::string> VmFacts::lost_state() const {
+  std::vector<std::string> out = kept ? kept->state_files : std::vector<std::string>{};
+  std::erase_if(out,
+                [this](const auto& file) { return std::ranges::contains(kept_state.files, file); });
+  return out;
+}
 
 Verdict judge(const VmFacts& vm, const RepairOptions& options) {
   return Judge{vm, options}.verdict();

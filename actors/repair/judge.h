@@ -29,6 +29,13 @@ struct Copy {
   std::optional<DefinitionSummary> definition{};  ///< none: it could not be read
 };
 
+/// Where the UEFI variables and the TPM state can be had, if no host defines their VM.
+struct KeptState {
+  std::vector<std::string> files{};  ///< those that are there; empty: none can be had
+  HostId from{};                     ///< the VM's last host; empty: nemuri's copy
+  Duration age{};                    ///< of that copy
+};
+
 /// What the controller itself does with the VM now.
 enum class Work { none, migrates, repairs, starts };
 
@@ -45,13 +52,15 @@ struct VmFacts {
   std::optional<DefinitionSummary> kept{};  ///< the definition that nemuri keeps
   HostId kept_from{};
   bool kept_from_dead = false;
-  /// The age of nemuri's copy of its UEFI variables and TPM state. None: there is no copy.
-  std::optional<Duration> state_age{};
+  KeptState kept_state{};
   bool kept_snapshots = false;      ///< nemuri keeps metadata of its snapshots or checkpoints
   bool is_failover = false;         ///< no operator reads the plan
   std::optional<HostId> leaving{};  ///< this host must give up its definitions
   std::optional<HostId> room{};     ///< a host that can take the VM
   std::string why_no_room{};        ///< what a host with room lacks; may be empty
+
+  /// The state files of `kept` that `kept_state` lacks.
+  std::vector<std::string> lost_state() const;
 };
 
 struct Verdict {

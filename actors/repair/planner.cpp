@@ -16,7 +16,9 @@ std::string how_to_bring(const std::vector<std::string>& paths, const HostId& fr
   for (const std::string& file : paths)
     files += " " + shell_word(clean(file));
   if (is_dead)
-    return "Restore" + files + " from your backup on a HOST that has its disks and devices.";
+    return "Restore" + files +
+           " from your backup on a HOST that has its disks and devices, unless the VM has never "
+           "run.";
   return fmt::format(
       "Choose an awake HOST that has its disks and devices, and type on {}: `rsync -aR "
       "--no-implied-dirs{} HOST:/`.",
@@ -187,12 +189,11 @@ std::optional<Verdict> Planner::why_state_stays(const Copy* best,
   const HostId& from = best ? best->host : vm_.kept_from;
   if (to == from || options_.on) return std::nullopt;
   std::vector<std::string> lacking = definition.foreign_files;
-  if (!best && !vm_.state_age) lacking.append_range(definition.state_files);
+  if (!best) lacking.append_range(vm_.lost_state());
   if (!lacking.empty())
     return refuse(
         "is not moved from {}, because nemuri cannot bring its UEFI variables or TPM state. {} "
-        "Then "
-        "type `nemuri recover {} --on HOST`.",
+        "Then type `nemuri recover {} --on HOST`.",
         from.text, how_to_bring(lacking, from, !best && vm_.kept_from_dead), vm_.name);
   if (best || !vm_.is_failover || definition.state_files.empty()) return std::nullopt;
   return refuse(
@@ -219,13 +220,18 @@ void Planner::take_state_along(const Copy& best, const HostId& to,
 
 // The snapshots come last, so that they cannot keep the VM from booting.
 void Planner::use_kept_state(const HostId& to, Verdict& out) const {
-  if (vm_.state_age && !vm_.kept->state_files.empty()) {
-    out.steps.insert(step_that_defines(out.steps), {RepairAction::copy_files, to});
+  const KeptState& state = vm_.kept_state;
+  const bool brings_files = vm_.lost_state() != vm_.kept->state_files && state.from != to;
+  const bool uses_copy = state.from == HostId{};
+  if (brings_files)
+    out.steps.insert(step_that_defines(out.steps), {RepairAction::copy_files, to, state.from});
+  if (const auto step = step_that_defines(out.steps); brings_files && !uses_copy && !step->boots())
+    out.steps.insert(std::next(step), {RepairAction::wipe_files, state.from});
+  if (brings_files && uses_copy)
     out.why += fmt::format(
         " nemuri's copy of its UEFI variables or TPM state is {} old. nemuri renews such a copy "
         "about a minute after each change. It replaces no newer file on {}.",
-        age_text(*vm_.state_age), to.text);
-  }
+        age_text(state.age), to.text);
   if (vm_.kept_snapshots && vm_.kept_from_dead)
     out.steps.push_back({RepairAction::move_snapshots, to});
 }

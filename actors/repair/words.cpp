@@ -39,11 +39,10 @@ std::string with_definition(const RepairStep& step, const VmFacts& vm) {
   const DefinitionSummary definition =
       (copy ? copy->definition : vm.kept).value_or(DefinitionSummary{});
   const HostId& from = copy ? copy->host : vm.kept_from;
-  const bool leaves_state = !definition.foreign_files.empty() ||
-                            (!copy && !vm.state_age && !definition.state_files.empty());
   std::string note = definition.tie;
-  if (note.empty() && leaves_state)
-    note = "has UEFI variables or TPM state that nemuri does not bring";
+  if (!definition.foreign_files.empty() || (!copy && !vm.lost_state().empty()))
+    note += (note.empty() ? "" : ", and ") +
+            std::string{"has UEFI variables or TPM state that nemuri does not bring"};
   const bool warns = !note.empty() && from != step.host;
   return fmt::format("as {} last defined it (disks: {}){}", from.text, definition.disks,
                      warns ? "; note that it " + note : "");

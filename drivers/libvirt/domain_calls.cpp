@@ -222,13 +222,11 @@ std::optional<xml::DomainFacts> read_facts(const Conn& conn, const VmId& vm,
   return text ? xml::read_domain(*text, host_cpu) : std::nullopt;
 }
 
-// The controller saves this definition together with the record of its own migration. If somebody
-// else migrates the VM, the next controller would take this migration for nemuri's. So refuse.
-Result<Description> describe(const Conn& conn, const VmId& vm) {
-  const Domain domain{conn, vm};
-  const auto state = domain.get() != nullptr ? state_of(domain.get()) : std::nullopt;
-  if (state && runs_here(*state) && job_of(domain.get()) == Job::migration)
-    return reactor::Error{Errc::busy, std::string{kMigrates} + ": it is left alone"};
+namespace {
+
+/// `state`: none if there is no such domain.
+Result<Description> description_of(const Conn& conn, const VmId& vm, const Domain& domain,
+                                   std::optional<DomainState> state) {
   const std::string tried = on("reading the definition of", vm);
   if (state && job_lock::definition_would_wait(domain.get()))
     return Error{Errc::busy, tried + ": libvirt is busy with the VM, or its QEMU hangs"};
@@ -251,6 +249,24 @@ Result<Description> describe(const Conn& conn, const VmId& vm) {
   const Fault fault = last_fault();
   if (!alive(conn)) return failed(Errc::unreachable, tried, fault, kRelinks);
   return failed(Errc::refused, tried, fault, "is it on this host, and may we read its secrets?");
+}
+
+}  // namespace
+
+// The controller saves this definition together with the record of its own migration. If somebody
+// else migrates the VM, the next controller would take this migration for nemuri's. So refuse.
+Result<Description> describe(const Conn& conn, const VmId& vm) {
+  const Domain domain{conn, vm};
+  const auto state = domain.get() != nullptr ? state_of(domain.get()) : std::nullopt;
+  if (state && runs_here(*state) && job_of(domain.get()) == Job::migration)
+    return reactor::Error{Errc::busy, std::string{kMigrates} + ": it is left alone"};
+  return description_of(conn, vm, domain, state);
+}
+
+Result<Description> describe_at_rest(const Conn& conn, const VmId& vm) {
+  const Domain domain{conn, vm};
+  return description_of(conn, vm, domain,
+                        domain.get() != nullptr ? state_of(domain.get()) : std::nullopt);
 }
 
 std::string_view doing(DomainAct act) {

@@ -46,6 +46,8 @@ inline constexpr std::string_view kMigrates = "you or another program migrates i
 
 /// See ports::Hypervisor. Errors: busy, refused, unreachable.
 reactor::Result<actors::ports::Description> describe(const Conn& conn, const actors::VmId& vm);
+reactor::Result<actors::ports::Description> describe_at_rest(const Conn& conn,
+                                                             const actors::VmId& vm);
 
 /// libvirt's jobs have no owner, so an abort or a switch would also hit somebody else's migration.
 /// `may_run` is true while our own migrate call waits for libvirt's answer. It stays true if the

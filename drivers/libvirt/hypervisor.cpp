@@ -214,6 +214,11 @@ void Hypervisor::describe(const HostId& host, const VmId& vm, Done<Description> 
                     about(libvirt::describe, vm), std::move(done));
 }
 
+void Hypervisor::describe_at_rest(const HostId& host, const VmId& vm, Done<Description> done) {
+  call<Description>(host, vm, "reading the definition of VM " + vm.text(), Errc::unreachable,
+                    about(libvirt::describe_at_rest, vm), std::move(done));
+}
+
 void Hypervisor::remove_snapshots(const HostId& host, const VmId& vm, const VmSnapshots& saved,
                                   Done<Unit> done) {
   call<Unit>(

@@ -46,6 +46,8 @@ class Hypervisor final : public actors::ports::Hypervisor {
                actors::ports::Done<actors::ports::DomainStatus> done) override;
   void read_progress(const actors::HostId& source, const actors::VmId& vm,
                      actors::ports::Done<actors::ports::MigrationProgress> done) override;
+  void describe_at_rest(const actors::HostId& host, const actors::VmId& vm,
+                        actors::ports::Done<actors::ports::Description> done) override;
   void describe(const actors::HostId& host, const actors::VmId& vm,
                 actors::ports::Done<actors::ports::Description> done) override;
   void remove_snapshots(const actors::HostId& host, const actors::VmId& vm,

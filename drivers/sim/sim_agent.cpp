@@ -225,6 +225,8 @@ void SimAgent::probe(const actors::CommandId& id, const actors::ports::Probe& pr
   for (const actors::ports::Resource& resource : probe.resources)
     if (resource.id.starts_with(kShare))
       result.resources.push_back({.resource = resource, .condition = condition, .backend = kShare});
+    else if (shared_.world.file_on(host_, resource.id).empty())
+      result.resources.push_back({.resource = resource, .condition = Condition::missing});
     else
       result.resources.push_back({.resource = resource, .condition = Condition::local_file});
   act(actors::agent::Say{{.host = {}, .command = id, .detail = {}, .probe = std::move(result)}});

@@ -340,7 +340,7 @@ void SimHypervisor::read_files(const HostId& host, const std::vector<std::string
   ask(host, kLibvirtAnswers, std::move(done), [=, this](std::size_t place) {
     actors::ports::StateFiles out;
     for (const std::string& path : paths)
-      out.push_back({path, files_[place][path]});
+      out.push_back({path, world_.file_on(place, path)});
     return out;
   });
 }
@@ -349,7 +349,7 @@ void SimHypervisor::write_files(const HostId& host, const actors::ports::StateFi
                                 std::optional<Duration> /*as_of*/, Done<Unit> done) {
   ask(host, kLibvirtAnswers, std::move(done), [=, this](std::size_t place) {
     for (const auto& [path, content] : files)
-      files_[place][path] = content;
+      world_.file_on(place, path) = content;
     return Unit{};
   });
 }

@@ -34,8 +34,6 @@ class SimHypervisor final : public actors::ports::Hypervisor, private WorldListe
   void reset(std::size_t host);
   /// The host reports a newer QEMU from its next connection on.
   void upgrade_qemu(std::size_t host) { upgraded_.insert(host); }
-  /// The contents of the files with TPM state on this host, by their paths.
-  std::map<std::string, std::string>& files_on(std::size_t host) { return files_[host]; }
   /// True if events of this host reach the controller now.
   bool is_heard(std::size_t host) const { return connected_.contains(host) && answers(host); }
   /// True if the host's address answers a ping now.
@@ -118,7 +116,6 @@ class SimHypervisor final : public actors::ports::Hypervisor, private WorldListe
   std::set<std::size_t> wanted_, connected_, upgraded_;
   /// Events delayed while the network is down. TCP delivers them if it returns in time.
   std::map<std::size_t, std::vector<Event>> delayed_;
-  std::map<std::size_t, std::map<std::string, std::string>> files_;  ///< by host
   struct Call {
     std::size_t source;
     actors::ports::Done<reactor::Unit> done;

@@ -63,6 +63,7 @@ struct Host {
   int changes = 0;  ///< counts changes of `power`; a change cancels the pending change
   std::vector<Domain> domains;
   std::map<std::size_t, Definition> defined{};  ///< by VM
+  std::map<std::string, std::string> files{};   ///< see World::file_on()
   std::int64_t cpu_ns = 0;                      ///< CPU time of the whole host
   Ucores moving = 0;                            ///< CPU that migrations use now
   Ucores used = 0;                              ///< CPU that the whole host uses now
@@ -235,6 +236,10 @@ class World {
   void remodel(std::size_t vm, VmModel model);
   void rename(std::size_t vm, std::string name) { vms_[vm].model.name = std::move(name); }
   actors::ports::VmSnapshots& snapshots(std::size_t vm) { return vms_[vm].snapshots; }
+  /// The content of a local file, such as the state of a TPM. Empty: there is no such file.
+  std::string& file_on(std::size_t host, const std::string& path) {
+    return hosts_[host].files[path];
+  }
   void set_busy(std::size_t host, std::size_t vm, bool busy);
   /// Call this after the VM is paused.
   void note_io_error(std::size_t host, std::size_t vm) { find_domain(host, vm)->io_error = true; }

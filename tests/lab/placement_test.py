@@ -45,6 +45,8 @@ class Placement(ToolsTest):
                 self.pool(f"undefine {name}", check=False)
         self.assertEqual(self.lab.wakes_of("h2"), wakes)
         self.assertIn("br-none", self.pool(f"create {self.xml('d', DMZ.replace('dmz', 'none'))}", check=False))
+        self.nemuri("maintenance", "--no-wait", "h3")
+        self.assertIn("nemuri maintenance --end h3", self.nemuri("place", self.xml("e", devices), check=False))
         self.replay()
 
     def test_a_start_takes_the_vm_to_a_host_that_can_run_it(self):

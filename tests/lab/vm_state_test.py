@@ -37,6 +37,29 @@ class VmState(ToolsTest):
     def tpm_states_on(self, host):
         return self.on(host, "find /var/lib/libvirt/swtpm -name '*.permall'").split()
 
+    def copies(self):
+        kept = pathlib.Path(self.controller.state_dir, "definitions")
+        return [text for path in kept.glob("*") if path.suffix != ".new"
+                for text in re.findall(r'"content":"(\w+)"', path.read_text())]
+
+    def test_in_the_first_seconds_of_a_vm(self):
+        self.begin()
+        before = len(self.copies())
+        self.pool(f"define {self.file('new.xml', sealing_guest.definition('new', SHARED))}; start new --paused")
+        until(lambda: len(self.copies()) == before + 2, 5, "the copies are on the disk")
+        first = self.vm("new")["host"]
+        second = {"h1": "h2", "h2": "h1"}[first]
+        self.pool("destroy new; undefine new --keep-nvram --keep-tpm")
+        state = self.on(first, f"sha256sum {self.tpm_states_on(first)[0]}")
+        self.assertIn(f"TPM state from {first} to {second}", self.nemuri("recover", "new", "--on", second, "--yes"))
+        self.assertEqual(self.on(second, f"sha256sum {self.tpm_states_on(second)[0]}"), state)
+        self.assertEqual(self.tpm_states_on(first), [])
+
+        self.nemuri("create", self.file("next.xml", sealing_guest.definition("next", SHARED)))
+        until(lambda: len(self.copies()) == before + 4, 10, "nemuri has copied the files of a VM that it has started itself")
+        self.pool("destroy next; undefine next --nvram; undefine new --nvram")
+        self.replay()
+
     def test_through_terraform_a_rename_a_maintenance_and_a_clone(self):
         self.begin()
         xml = sealing_guest.definition("win", SHARED, devices=VOLUME)
@@ -74,14 +97,11 @@ class VmState(ToolsTest):
         secret, _ = self.next_report("pay")
         kept = pathlib.Path(self.controller.state_dir, "definitions")
         files = ["/var/lib/libvirt/qemu/nvram/pay_VARS.fd", *self.tpm_states_on("h2")]
-
-        def copies():
-            return [text for path in kept.iterdir() for text in re.findall(r'"content":"(\w+)"', path.read_text())]
         on_host = [bytes.fromhex(self.on("h2", f"od -An -v -tx1 {path}")) for path in files]
-        until(lambda: [gzip.decompress(bytes.fromhex(text)) for text in copies()] == on_host, 120,
+        until(lambda: [gzip.decompress(bytes.fromhex(text)) for text in self.copies()] == on_host, 120,
               "nemuri has copied what the guest has written")
         self.assertEqual({os.stat(path).st_mode & 0o077 for path in (kept, *kept.iterdir())}, {0})
-        holders = self.typed("grep", "-rlF", copies()[1][:200], self.controller.state_dir)
+        holders = self.typed("grep", "-rlF", self.copies()[1][:200], self.controller.state_dir)
         self.assertEqual({pathlib.Path(path).parent for path in holders.split()}, {kept})
         self.assertEqual(self.virsh("h2", "pool-list --all --transient"), "")
 

@@ -1,4 +1,5 @@
 // `host.on_failure` on simulated servers. tests/room/room_test.py has a real power cut.
+#include "drivers/sim/sim_hypervisor.h"
 #include "tests/repair/server_pool.h"
 #include "tests/sim/replays.h"
 
@@ -264,6 +265,32 @@ TEST_CASE("failover: a VM that fits nowhere raises an alert") {
   CHECK(pool.places() == "a2c3");
   CHECK(std::ranges::count(pool.run.reconciler().alerts().open(), actors::AlertKind::lost,
                            &actors::Alert::kind) == 1);
+
+  actors::Alerts alerts = pool.run.reconciler().alerts();
+  const auto appears = [&](const char* name) {
+    const actors::Change line{
+        actors::ActorKind::vm, "another UUID", name, {}, {}, {ReasonCode::first_seen}, {}, {}};
+    alerts.on(pool.now, pool.pool().settings.alerts, {line});
+    return std::ranges::count(alerts.open(), actors::AlertKind::lost, &actors::Alert::kind);
+  };
+  CHECK(appears("other") == 1);
+  CHECK(appears("b") == 0);
+}
+
+TEST_CASE("failover: a new VM can be recovered as soon as it has started") {
+  ServerPool pool{OnFailure::alert};
+  const VmModel model{.name = "new", .on = {}, .memory = {1 << 20}, .load = {}};
+  const actors::VmId id{7, 7};
+  World& world = pool.run.models().world();
+  const std::size_t vm = world.add_vm(id, model);
+  pool.run.checker().expect_start(vm);
+  pool.run.controller().keep_definition(summary_of(id, model), definition_of(id));
+  pool.run.controller().command(actors::input::CreateAsked{id, {"h2"}, model.name, model.memory});
+  pool.wait_for(ReasonCode::start_done);
+  const auto* kept = pool.run.controller().definitions().find(id);
+  REQUIRE(kept);
+  CHECK(kept->host == HostId{"h2"});
+  CHECK(kept->runs);
 }
 
 }  // namespace failover_test

@@ -267,7 +267,7 @@ TEST_CASE("recover: a VM takes its UEFI variables, TPM state and snapshots along
     return [=](VmFacts& vm) {
       of_dead_host(true)(vm);
       vm.kept = sealed;
-      vm.state_age = age;
+      if (age) vm.kept_state = {.files = sealed.state_files, .age = *age};
       vm.kept_snapshots = true;
       vm.is_failover = is_failover;
     };

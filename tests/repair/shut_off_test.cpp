@@ -24,8 +24,8 @@ struct ShutOffPool : ServerPool {
     wait(15s);
   }
   std::string& tpm_on(std::size_t host) {
-    return run.models().hypervisor().files_on(
-        host)[std::string{actors::ports::kTpmFolder} + vm_id(0).text()];
+    return run.models().world().file_on(host,
+                                        std::string{actors::ports::kTpmFolder} + vm_id(0).text());
   }
   /// The hosts that define `a`, each with the state of the TPM there.
   std::string homes() {
@@ -157,6 +157,41 @@ TEST_CASE("shut off: only an operator may use the copy of a dead host's TPM stat
   pool.wait_for(ReasonCode::repair_done, 2);
   CHECK(pool.places() == "a4b2c3");
   CHECK(pool.tpm_on(3) == "sealed");
+}
+
+TEST_CASE("shut off: a copy from before the TPM had a state is no copy") {
+  ServerPool pool{ShutOffPool::with_tpm({})};
+  pool.fail(FaultKind::switched_off, "h1");
+  pool.wait(2min);
+  pool.run.recover({{}, "h1"});
+  pool.wait_for(ReasonCode::repair_done);
+  INFO(pool.tail);
+  CHECK(pool.places() == "b2c3");
+  CHECK(pool.tail.contains("nemuri cannot bring its UEFI variables or TPM state"));
+
+  pool.run.recover({{}, "a", {.on = HostId{"h4"}, .host_is_off = true}});
+  pool.wait_for(ReasonCode::repair_done, 2);
+  CHECK_MESSAGE(pool.places() == "a4b2c3", pool.tail);
+  CHECK(pool.tail.contains("TPM state that nemuri does not bring"));
+  CHECK_FALSE(pool.tail.contains("TPM state from nemuri's copy"));
+}
+
+TEST_CASE_FIXTURE(ShutOffPool, "shut off: an undefined VM gets the files that its host has kept") {
+  std::string expected = "h2 newer";
+  SUBCASE("they are newer than the copy") {
+    tpm_on(0) = "newer";
+  }
+  SUBCASE("they went with the definition") {
+    tpm_on(0) = "";
+    expected = "h2 sealed";
+  }
+  run.models().world().undefine(0, 0);
+  wait(10s);
+  run.recover({{}, "a", {.on = HostId{"h2"}}});
+  wait_for(ReasonCode::repair_done);
+  INFO(tail);
+  CHECK(homes() == expected);
+  CHECK(tpm_on(0) == "");
 }
 
 }  // namespace shut_off_test
