@@ -32,7 +32,8 @@ class Broker final : public ports::Broker {
   std::vector<HostId> hosts_with_object(const std::string& name,
                                         bool is_storage_pool) const override;
   std::vector<HostId> hosts_with_volume(const std::string& end_of_path) const override;
-  Later<std::vector<HostId>> hosts_with_twin(const HostId& host, const std::string& path) override;
+  Later<std::vector<HostId>> hosts_with_twin(const HostId& host, const std::string& path,
+                                             const std::vector<HostId>& users) override;
   Ticket refresh(const HostId& host, const VmId& vm) override;
   bool is_done(Ticket refresh) const override { return !refreshes_.contains(refresh); }
 

@@ -173,19 +173,21 @@ std::vector<HostId> Broker::hosts_with_volume(const std::string& end_of_path) co
   });
 }
 
-ports::Broker::Later<std::vector<HostId>> Broker::hosts_with_twin(const HostId& host,
-                                                                  const std::string& path) {
+ports::Broker::Later<std::vector<HostId>> Broker::hosts_with_twin(
+    const HostId& host, const std::string& path, const std::vector<HostId>& users) {
   const auto out = std::make_shared<std::optional<std::vector<HostId>>>();
   const ports::Resource file{.id = path, .writable = true};
   controller_.survey({file}, [=, this](const Survey& survey) {
+    const ports::ResourceStatus* own = status_in(survey, host, file);
+    const bool is_for_all = own && is_shared_file(*own);
     const std::vector<HostId> reported = hosts_with_volume(path);
-    std::vector<HostId> twins = all_hosts();
-    std::erase_if(twins, [&](const HostId& other) {
-      return other == host ||
-             !is_twin(status_in(survey, host, file), status_in(survey, other, file))
-                  .value_or(std::ranges::contains(reported, other));
-    });
-    *out = std::move(twins);
+    out->emplace();
+    for (const HostId& other : all_hosts()) {
+      const bool has_twin = is_twin(own, status_in(survey, other, file))
+                                .value_or(std::ranges::contains(reported, other));
+      if (other != host && (has_twin || (!is_for_all && std::ranges::contains(users, other))))
+        (*out)->push_back(other);
+    }
   });
   return out;
 }

@@ -110,18 +110,20 @@ void count_new_vms(const Pool& pool, ClusterView& cluster) {
 }
 
 reactor::Error lacks_room(const Pool& pool, const Suitability& hosts) {
-  const auto& all = pool.in_order();
-  const auto may_suit = [&](const Host* host) { return hosts.is_possible(host->name()); };
-  const auto is_open = [&](const Host* host) {
-    return may_suit(host) && !host->actor.in_maintenance();
-  };
-  const auto suited = std::ranges::find_if(all, may_suit);
-  if (suited != all.end() && !std::ranges::all_of(all, may_suit) &&
-      std::ranges::none_of(all, is_open))
+  std::vector<const Host*> suited = pool.in_order();
+  std::erase_if(suited, [&](const Host* host) {
+    return !hosts.is_possible(host->name()) || host->actor.record().is_dead();
+  });
+  const auto in_maintenance = [](const Host* host) { return host->actor.in_maintenance(); };
+  const auto lacks = [&](const Host* host) { return hosts.lack_on(host->name()).has_value(); };
+  const auto passed =
+      std::ranges::find_if(suited, [&](const Host* host) { return hosts.is_likely(host->name()); });
+  if (passed != suited.end() && std::ranges::all_of(suited, in_maintenance) &&
+      std::ranges::any_of(pool.in_order(), lacks))
     return refusal(
         fmt::format("only hosts in maintenance have the disks and networks of this VM; "
                     "type `nemuri maintenance --end {}`",
-                    (*suited)->name().text));
+                    (*passed)->name().text));
   std::string why = "no host that the rules allow has room for this VM";
   for (const Host* host : pool.in_order())
     if (const auto lack = hosts.lack_on(host->name()); lack && !hosts.is_possible(host->name())) {

@@ -145,29 +145,28 @@ void DefinitionCache::read(reactor::Instant now, const Pool& pool, const HostId&
         if (pool.vms.contains(vm)) next->unmovable = tie_of(pool.vms.at(vm));
         if (kept && (kept->outdated_on != host || (kept->host == host && !runs)))
           next->outdated_on = kept->outdated_on;
-        definitions_.put(vm, *std::move(next)).ok() ? copy_state(pool, vm, version, done) : done();
+        if (definitions_.put(vm, *std::move(next)).ok()) copy_state(pool, vm, version);
+        done();
       });
 }
 
 // Only a VM that runs changes its state files. So they are read when its agent has seen a change,
 // and when the VM has started, stopped or moved. After a failure, the next read() tries again.
-void DefinitionCache::copy_state(const Pool& pool, const VmId& vm, const Version& version,
-                                 const std::function<void()>& done) {
+void DefinitionCache::copy_state(const Pool& pool, const VmId& vm, const Version& version) {
   const KeptDefinition& kept = *definitions_.find(vm);
   const auto last = copied_.find(vm);
   const bool is_current = last != copied_.end() && last->second == version && kept.has_state_copy();
-  if (kept.summary.state_files.empty() || is_current) return done();
+  if (kept.summary.state_files.empty() || is_current) return;
   hypervisor_.read_files(
       version.host, kept.summary.state_files,
-      [=, this, &pool, began = wall_](const reactor::Result<ports::StateFiles>& files) {
+      [this, &pool, vm, version, began = wall_](const reactor::Result<ports::StateFiles>& files) {
         // A migration or an undefine may have deleted the files before they were read.
         const KeptDefinition* now = definitions_.find(vm);
-        if (files.ok() && now && source_of(pool, vm, pool.inventory.at(vm)) == version.host) {
-          KeptDefinition next = *now;
-          next.state = {files.value(), began};
-          if (definitions_.put(vm, std::move(next)).ok()) copied_[vm] = version;
-        }
-        done();
+        if (!files.ok() || !now || source_of(pool, vm, pool.inventory.at(vm)) != version.host)
+          return;
+        KeptDefinition next = *now;
+        next.state = {files.value(), began};
+        if (definitions_.put(vm, std::move(next)).ok()) copied_[vm] = version;
       });
 }
 
@@ -223,8 +222,8 @@ std::optional<reactor::Error> DefinitionCache::lacks_definition(const VmRepair& 
   return reactor::Error{reactor::Errc::refused, "this controller lacks the chosen definition"};
 }
 
-// The host may die before the definition is first read. An earlier VM with this UUID has left its
-// state files, so their copy stays.
+// The host may die before the definition is first read. An earlier VM with this UUID may have left
+// its state files, so their copy stays.
 void DefinitionCache::create(const HostId& host, const ports::Description& vm,
                              const ports::Done<reactor::Unit>& done) {
   hypervisor_.start(host, vm.xml, ports::Definition::add, [=, this](const auto& result) {

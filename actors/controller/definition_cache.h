@@ -18,7 +18,7 @@ class DefinitionCache {
 
   /// `wall`: the time since 1970.
   void tick(reactor::Instant now, reactor::Duration wall, const Pool& pool);
-  /// Reads this definition at once, and the state files if they may have changed.
+  /// Reads this definition at once.
   void refresh(reactor::Instant now, const Pool& pool, const VmId& vm,
                const std::function<void()>& done);
   /// Saves the definitions that the steps will use, before a step removes them from their hosts.
@@ -52,8 +52,7 @@ class DefinitionCache {
   std::optional<HostId> source_of(const Pool& pool, const VmId& id, const VmEntry& vm) const;
   void read(reactor::Instant now, const Pool& pool, const HostId& host, const VmId& vm,
             const std::function<void()>& done);
-  void copy_state(const Pool& pool, const VmId& vm, const Version& version,
-                  const std::function<void()>& done);
+  void copy_state(const Pool& pool, const VmId& vm, const Version& version);
   void forget_deleted(reactor::Duration wall, const Pool& pool);
 
   ports::Hypervisor& hypervisor_;

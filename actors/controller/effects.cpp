@@ -285,8 +285,11 @@ void Controller::carry_out(const effect::Create& effect) {
   const auto& repair = reconciler_.pool().repair;
   if (repair && repair->does(RepairAction::create, effect.vm))
     return cache_->use(*repair->current(), effect.host, ports::Definition::add, reporter(effect));
-  const ports::Description& vm = new_vms_[effect.vm];
-  if (ports_.definitions && vm.summary) return cache_->create(effect.host, vm, reporter(effect));
+  if (!new_vms_.contains(effect.vm))
+    return reporter(effect)(
+        reactor::Error{reactor::Errc::refused, "this controller lacks its definition"});
+  const ports::Description& vm = new_vms_.at(effect.vm);
+  if (cache_) return cache_->create(effect.host, vm, reporter(effect));
   ports_.hypervisor.start(effect.host, vm.xml, ports::Definition::add, reporter(effect));
 }
 

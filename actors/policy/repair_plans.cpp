@@ -147,17 +147,23 @@ class Assessor {
   // A VM that was undefined may have left its files on its host. They are newer than the copy.
   KeptState state_of(const VmId& vm, const KeptDefinition& kept,
                      const std::vector<std::string>& files) const {
-    const auto is_at_home = [&](const std::string& file) {
+    KeptState out;
+    const auto is_of_other_vm = [&](const std::string& file) {
+      return definitions_.other_user_of(vm, kept.host, file) != nullptr;
+    };
+    const bool asks_home = pool_.hosts.contains(kept.host) && !is_dead(pool_, kept.host, dead_) &&
+                           std::ranges::none_of(files, is_of_other_vm);
+    const ports::StateFiles copies = kept.copied_files();
+    for (const std::string& file : files) {
       const ports::ResourceStatus* status =
           status_in(findings_.survey, kept.host, as_resource(file));
-      return status && is_local_file(status->condition) &&
-             !definitions_.other_user_of(vm, kept.host, file);
-    };
-    if (pool_.connected(kept.host) && std::ranges::all_of(files, is_at_home))
-      return {files, kept.host};
-    KeptState out;
-    for (const ports::StateFile& file : kept.copied_files())
-      out.files.push_back(file.path);
+      out.home_is_unasked |=
+          asks_home && (!status || status->condition == ports::Condition::timeout);
+      if (asks_home && status && is_local_file(status->condition))
+        out.at_home.push_back(file);
+      else if (std::ranges::contains(copies, file, &ports::StateFile::path))
+        out.copied.push_back(file);
+    }
     if (kept.state) out.age = std::max(wall_ - kept.state->read_at, Duration{});
     return out;
   }

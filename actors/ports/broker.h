@@ -91,9 +91,10 @@ class Broker {
   virtual std::vector<HostId> hosts_with_volume(const std::string& end_of_path) const = 0;
 
   /// The other hosts that have another file than `host` at this path. The agents are asked now; for
-  /// a host without an answer, its last report counts.
-  virtual Later<std::vector<HostId>> hosts_with_twin(const HostId& host,
-                                                     const std::string& path) = 0;
+  /// a host without an answer, its last report counts. `users` have VMs that name the path. They
+  /// count in any case, unless the file is on shared storage.
+  virtual Later<std::vector<HostId>> hosts_with_twin(const HostId& host, const std::string& path,
+                                                     const std::vector<HostId>& users) = 0;
 
   virtual Ticket claim(Claim claim) = 0;
   /// None: the claim still waits. Errors: refused, vanished (no such VM).

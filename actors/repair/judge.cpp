@@ -196,8 +196,10 @@ class Judge {
 
 std::vector<std::string> VmFacts::lost_state() const {
   std::vector<std::string> out = kept ? kept->state_files : std::vector<std::string>{};
-  std::erase_if(out,
-                [this](const auto& file) { return std::ranges::contains(kept_state.files, file); });
+  std::erase_if(out, [this](const std::string& file) {
+    return std::ranges::contains(kept_state.at_home, file) ||
+           std::ranges::contains(kept_state.copied, file);
+  });
   return out;
 }
 

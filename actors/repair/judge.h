@@ -31,9 +31,10 @@ struct Copy {
 
 /// Where the UEFI variables and the TPM state can be had, if no host defines their VM.
 struct KeptState {
-  std::vector<std::string> files{};  ///< those that are there; empty: none can be had
-  HostId from{};                     ///< the VM's last host; empty: nemuri's copy
-  Duration age{};                    ///< of that copy
+  std::vector<std::string> at_home{};  ///< the files that its last host still has
+  std::vector<std::string> copied{};   ///< the other files of which nemuri has a copy
+  Duration age{};                      ///< of that copy
+  bool home_is_unasked = false;        ///< its last host is not dead, but has not answered
 };
 
 /// What the controller itself does with the VM now.

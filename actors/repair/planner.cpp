@@ -187,7 +187,13 @@ std::optional<Verdict> Planner::why_state_stays(const Copy* best,
                                                 const std::optional<HostId>& to) const {
   const DefinitionSummary& definition = best ? *best->definition : *vm_.kept;
   const HostId& from = best ? best->host : vm_.kept_from;
-  if (to == from || options_.on) return std::nullopt;
+  if (to == from) return std::nullopt;
+  if (!best && vm_.kept_state.home_is_unasked && !options_.host_is_off)
+    return refuse(
+        "may have left its UEFI variables or TPM state on {0}, which does not answer. Type `nemuri "
+        "wake {0}`, and try again. If {0} is off for good, add --host-is-off.",
+        from.text);
+  if (options_.on) return std::nullopt;
   std::vector<std::string> lacking = definition.foreign_files;
   if (!best) lacking.append_range(vm_.lost_state());
   if (!lacking.empty())
@@ -218,20 +224,22 @@ void Planner::take_state_along(const Copy& best, const HostId& to,
     steps.insert(std::next(removal), {RepairAction::wipe_files, best.host});
 }
 
+// The files of the last host come after the copy, because they are newer.
 // The snapshots come last, so that they cannot keep the VM from booting.
 void Planner::use_kept_state(const HostId& to, Verdict& out) const {
   const KeptState& state = vm_.kept_state;
-  const bool brings_files = vm_.lost_state() != vm_.kept->state_files && state.from != to;
-  const bool uses_copy = state.from == HostId{};
-  if (brings_files)
-    out.steps.insert(step_that_defines(out.steps), {RepairAction::copy_files, to, state.from});
-  if (const auto step = step_that_defines(out.steps); brings_files && !uses_copy && !step->boots())
-    out.steps.insert(std::next(step), {RepairAction::wipe_files, state.from});
-  if (brings_files && uses_copy)
+  if (!state.copied.empty()) {
+    out.steps.insert(step_that_defines(out.steps), {RepairAction::copy_files, to});
     out.why += fmt::format(
         " nemuri's copy of its UEFI variables or TPM state is {} old. nemuri renews such a copy "
         "about a minute after each change. It replaces no newer file on {}.",
         age_text(state.age), to.text);
+  }
+  if (!state.at_home.empty() && to != vm_.kept_from) {
+    out.steps.insert(step_that_defines(out.steps), {RepairAction::copy_files, to, vm_.kept_from});
+    if (const auto step = step_that_defines(out.steps); !step->boots())
+      out.steps.insert(std::next(step), {RepairAction::wipe_files, vm_.kept_from});
+  }
   if (vm_.kept_snapshots && vm_.kept_from_dead)
     out.steps.push_back({RepairAction::move_snapshots, to});
 }

@@ -88,7 +88,8 @@ class Call {
 
   // These are in volume_calls.cpp. A `key` is a result of volume_of().
   /// The hosts of the VMs that may name this local volume. They may sleep.
-  Hosts users_of(const std::string& key) const;
+  /// `name`: its POOL/NAME, if that is known.
+  Hosts users_of(const std::string& key, const std::string& name = {}) const;
   /// The hosts whose agents have reported such a local volume.
   Hosts holders_of(const std::string& key) const;
   /// The hosts that probably have this volume, the most likely first.

@@ -40,7 +40,6 @@ struct Shared {
   struct Volume {
     HostId host;
     std::string path;
-    bool is_certain = false;      ///< a client has made it there, or only VMs of that host name it
     std::vector<HostId> users{};  ///< the hosts of the VMs that named it then
   };
   std::map<std::string, Volume>
@@ -75,6 +74,13 @@ class Peer {
   };
   /// Where it has last found a volume of some VM; by the volume's folder, and by "POOL/".
   std::map<std::string, Original> originals;
+  struct Meant {
+    HostId host;
+    bool is_new = false;  ///< it has made the volume; otherwise, only VMs of that host named it
+    reactor::Instant at;
+  };
+  /// The volumes of which it is clear which host's it has in mind; by path.
+  std::map<std::string, Meant> meant;
 
   /// True if the client has left, breaks the protocol, or has read nothing for two minutes. Also if
   /// it has sent no more of a large message for that long.

@@ -31,10 +31,11 @@ std::string before_name(const std::string& key) {
 
 }  // namespace
 
-Call::Hosts Call::users_of(const std::string& key) const {
+Call::Hosts Call::users_of(const std::string& key, const std::string& name) const {
   if (key.empty() || broker_.is_shared(key)) return {};
-  const std::string as_file = (key.starts_with('/') ? "'" : "") + end_of_path(key) + "'",
-                    as_volume = "volume='" + key.substr(key.rfind('/') + 1) + "'";
+  const std::string as_file = (key.starts_with('/') ? "'" : "") + end_of_path(key) + "'";
+  std::string as_volume = "volume='" + key.substr(key.rfind('/') + 1) + "'";
+  if (!name.empty()) as_volume = "pool='" + name.substr(0, name.find('/')) + "' " + as_volume;
   Hosts out;
   for (const auto& [id, kept] : broker_.definitions().all())
     if (kept.xml.contains(as_file) || kept.xml.contains(as_volume))
@@ -77,15 +78,14 @@ void Call::note_volume(const HostId& host, const Message& reply, bool is_new) {
   if (peer_.role() == ClientRole::monitor) return;
   const auto [name, path] = volume_in(reply);
   if (!reply.ok() || !path.starts_with('/') || reply.body.size() > PATH_MAX) return;
-  const Hosts users = users_of(path);
-  const auto seen = shared_.volumes.find(path);
-  const bool was_certain =
-      seen != shared_.volumes.end() && seen->second.host == host && seen->second.is_certain;
-  const bool is_certain =
-      is_new ||
-      (users.empty() ? was_certain : std::ranges::count(users, host) == std::ssize(users));
+  const Hosts users = users_of(path, name);
+  if (peer_.meant.size() >= kMaxVolumes) peer_.meant.clear();
+  if (is_new || (!users.empty() && std::ranges::count(users, host) == std::ssize(users)))
+    peer_.meant[path] = {host, is_new, now()};
+  else if (!users.empty())
+    peer_.meant.erase(path);
   if (shared_.volumes.size() >= kMaxVolumes) shared_.volumes.clear();
-  shared_.volumes[name] = shared_.volumes[path] = {host, path, is_certain, users};
+  shared_.volumes[name] = shared_.volumes[path] = {host, path, users};
   if (is_new || (users.empty() && !owner_of_volume(path))) return;
   if (peer_.originals.size() >= kMaxVolumes) peer_.originals.clear();
   peer_.originals[before_name(name)] =
@@ -167,21 +167,23 @@ Call::Reply Call::find_host_for_change() {
       Encoder{}.text(object_of(request_).name).uuid({}).call(proc::storage_pool_is_active));
 }
 
-// While a VM names the volume, the client may well mean an unused one of that name elsewhere.
+// A client means the volume that it has just made, or whose VM it has just removed. While a VM
+// names the volume, it may well mean an unused one of that name elsewhere.
 reactor::Task<std::optional<std::string>> Call::why_ambiguous(HostId host) {
-  const std::string key = volume_of(request_);
+  constexpr reactor::Duration kJustNow{60'000};
+  const auto [name, key] = volume_in(request_);
   if (!key.starts_with('/') || owner_of_volume(key) == host) co_return std::nullopt;
-  Hosts others = users_of(key);
-  if (const auto seen = shared_.volumes.find(key); seen != shared_.volumes.end()) {
-    if (seen->second.is_certain && seen->second.host == host && others.empty())
-      co_return std::nullopt;
-    others.append_range(seen->second.users);
-  }
-  std::erase(others, host);
-  const auto twins = broker_.hosts_with_twin(host, key);
+  Hosts users = users_of(key, name);
+  if (const auto meant = peer_.meant.find(key);
+      meant != peer_.meant.end() && meant->second.host == host &&
+      now() < meant->second.at + kJustNow && (meant->second.is_new || users.empty()))
+    co_return std::nullopt;
+  if (const auto seen = shared_.volumes.find(key); seen != shared_.volumes.end())
+    users.append_range(seen->second.users);
+  const auto twins = broker_.hosts_with_twin(host, key, users);
   while (!*twins)
     co_await kNextPoll;
-  others.insert_range(others.begin(), **twins);
+  const Hosts& others = **twins;
   if (others.empty()) co_return std::nullopt;
   co_return host.text + " and " + others.front().text + " each have their own " +
       actors::in_quotes(key) + "; use virsh on the host that you mean";

@@ -24,8 +24,8 @@ struct FakeBroker final : actors::ports::Broker {
     return {};
   }
   std::vector<actors::HostId> hosts_with_volume(const std::string&) const override { return {}; }
-  Later<std::vector<actors::HostId>> hosts_with_twin(const actors::HostId&,
-                                                     const std::string&) override {
+  Later<std::vector<actors::HostId>> hosts_with_twin(const actors::HostId&, const std::string&,
+                                                     const std::vector<actors::HostId>&) override {
     return std::make_shared<std::optional<std::vector<actors::HostId>>>(std::in_place);
   }
   reactor::Result<std::string> uri_of(const actors::HostId& host) const override {

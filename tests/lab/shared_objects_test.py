@@ -129,12 +129,24 @@ class SharedObjects(ToolsTest):
                 self.pool("desc user --config kept")  # so nemuri has read the definition
             for change in (f"vol-delete {name} --pool young", f"vol-wipe {folder}/{name}"):
                 self.assertRegex(self.pool(change, check=False), "h[12] and h[12] each have their own")
+            self.pool("undefine user", check=False)  # another client has looked at its disk
+            self.assertIn("each have their own", self.pool(f"vol-delete {name} --pool young", check=False))
             for host in ("h1", "h2"):
                 self.on(host, f"test -e {folder}/{name}")
             self.virsh({"h1": "h2", "h2": "h1"}[keeper], f"vol-delete {name} --pool young")
-            self.pool("undefine user", check=False)
             self.pool(f"vol-delete {name} --pool young")
             self.on(keeper, f"test ! -e {folder}/{name}")
+
+    def test_a_shared_volume_changes_although_a_vm_that_is_shut_off_elsewhere_names_it(self):
+        path = f"{SHARED}/named.raw"
+        self.begin()
+        self.pool("vol-create-as shared named.raw 1M")
+        for host in ("h1", "h2"):
+            self.virsh(host, "define", self.file("vm.xml", tiny_vm(f"reads-{host}", disk(path, "raw"))))
+            until(lambda: f"reads-{host}" in self.pool("list --all --name"), 30, "nemuri knows the VM")
+            self.pool(f"desc reads-{host} --config kept")  # so nemuri has read the definition
+        self.pool(f"vol-resize {path} 2M; vol-delete {path}; undefine reads-h1; undefine reads-h2")
+        self.on("h1", f"test ! -e {path}")
 
     def test_a_host_whose_storage_pool_is_not_active_does_not_call_a_volume_missing(self):
         self.begin()

@@ -267,7 +267,7 @@ TEST_CASE("recover: a VM takes its UEFI variables, TPM state and snapshots along
     return [=](VmFacts& vm) {
       of_dead_host(true)(vm);
       vm.kept = sealed;
-      if (age) vm.kept_state = {.files = sealed.state_files, .age = *age};
+      if (age) vm.kept_state = {.copied = sealed.state_files, .age = *age};
       vm.kept_snapshots = true;
       vm.is_failover = is_failover;
     };
@@ -291,6 +291,35 @@ TEST_CASE("recover: a VM takes its UEFI variables, TPM state and snapshots along
        "no: Restore /var/lib/libvirt/swtpm/1 from your backup",
        {},
        dead({}, false)},
+  });
+}
+
+TEST_CASE("recover: an undefined VM gets each state file from its last host, if that has it") {
+  const auto undefined = [](const KeptState& state) -> Edit {
+    return [=](VmFacts& vm) {
+      vm.kept = DefinitionSummary{.disks = "a", .state_files = {"uefi", "tpm"}};
+      vm.kept_from = {"h1"};
+      vm.kept_state = state;
+    };
+  };
+  const KeptState unasked{.copied = {"uefi", "tpm"}, .home_is_unasked = true};
+  check({
+      {"it has both",
+       {},
+       "copy_files h3<h1, define h3, wipe_files h1",
+       kOnH3,
+       undefined({.at_home = {"uefi", "tpm"}})},
+      {"it has one",
+       {},
+       "copy_files h3, copy_files h3<h1, define h3, wipe_files h1",
+       kOnH3,
+       undefined({.at_home = {"tpm"}, .copied = {"uefi"}})},
+      {"it sleeps", {}, "no: Type `nemuri wake h1`", kOnH3, undefined(unasked)},
+      {"it is off for good",
+       {},
+       "copy_files h3, define h3",
+       {.on = HostId{"h3"}, .host_is_off = true},
+       undefined(unasked)},
   });
 }
 
