@@ -160,10 +160,14 @@ void DefinitionCache::copy_state(const Pool& pool, const VmId& vm, const Version
   hypervisor_.read_files(
       version.host, kept.summary.state_files,
       [this, &pool, vm, version, began = wall_](const reactor::Result<ports::StateFiles>& files) {
-        // A migration or an undefine may have deleted the files before they were read.
         const KeptDefinition* now = definitions_.find(vm);
-        if (!files.ok() || !now || source_of(pool, vm, pool.inventory.at(vm)) != version.host)
+        if (!files.ok() || !now) return;
+        // A migration or an undefine may have deleted the files before they were read. But the host
+        // of a VM is also unclear for a moment after its start, so the next scan tries again.
+        if (source_of(pool, vm, pool.inventory.at(vm)) != version.host) {
+          reads_.erase(vm);
           return;
+        }
         KeptDefinition next = *now;
         next.state = {files.value(), began};
         if (definitions_.put(vm, std::move(next)).ok()) copied_[vm] = version;

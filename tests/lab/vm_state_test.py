@@ -56,7 +56,7 @@ class VmState(ToolsTest):
         self.assertEqual(self.tpm_states_on(first), [])
 
         self.nemuri("create", self.file("next.xml", sealing_guest.definition("next", SHARED)))
-        until(lambda: len(self.copies()) == before + 4, 10, "nemuri has copied the files of a VM that it has started itself")
+        until(lambda: len(self.copies()) == before + 4, 10, "nemuri has copied the files of the next VM")
         self.pool("destroy next; undefine next --nvram; undefine new --nvram")
         self.replay()
 
