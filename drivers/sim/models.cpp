@@ -4,13 +4,6 @@
 
 namespace drivers::sim {
 
-namespace {
-
-constexpr std::array kPowerLosses{FaultKind::host_crash, FaultKind::switched_off,
-                                  FaultKind::host_dead};
-
-}  // namespace
-
 Models::Models(reactor::Scheduler& loop, const Scenario& scenario, Duration wall,
                AgentOutlet* outlet)
     : loop_(loop),

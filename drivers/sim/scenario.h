@@ -203,6 +203,10 @@ constexpr auto names(FaultKind) {
       "swap_full"sv};
 }
 
+/// The faults during which a host has no power.
+inline constexpr std::array kPowerLosses{FaultKind::host_crash, FaultKind::switched_off,
+                                         FaultKind::host_dead};
+
 struct Fault {
   FaultKind kind = FaultKind::redis_gone;
   actors::HostId host;  ///< empty: the management node

@@ -87,6 +87,19 @@ ManualAction late_destroy(ManualActionKind kind, Random random, const Scenario& 
           .at = ms(random, 0, (calm / 2).count())};
 }
 
+// True if the host gets its power back while it is cut off. Only a BMC could tell nemuri of that,
+// and without one the operator's word must hold (docs/limits.md).
+bool boots_unseen(const std::vector<Fault>& faults, const actors::HostId& host) {
+  return std::ranges::any_of(faults, [&](const Fault& loss) {
+    const auto hides_its_end = [&](const Fault& cut) {
+      return cut.kind == FaultKind::link_lost && cut.host == host && cut.at <= loss.until &&
+             loss.until < cut.until;
+    };
+    return loss.host == host && std::ranges::contains(kPowerLosses, loss.kind) &&
+           std::ranges::any_of(faults, hides_its_end);
+  });
+}
+
 }  // namespace
 
 std::vector<ManualAction> draw_deeds(Random random, std::int64_t rate, const Scenario& scenario,
@@ -149,7 +162,9 @@ actors::api::Recover draw_recover(Random& random, Models& models, const actors::
     const bool bmc_objects = (there.model.s3 || there.model.plan.reads_power) &&
                              models.wake().bmc_owner(*host) == host &&
                              std::ranges::none_of(models.faults().all(), may_mislead);
-    out.options.host_is_off &= there.power == HostPower::off || bmc_objects;
+    out.options.host_is_off &=
+        bmc_objects || (there.power == HostPower::off &&
+                        !boots_unseen(models.faults().all(), there.model.plan.name));
     return out;
   }
   if (random.chance(300)) out.options.keep = any_host();
