@@ -217,6 +217,7 @@ void Channel::flush() {
   auto* writing = new Writing{{}, std::exchange(out_, {})};
   writing->request.data = writing;
   std::vector<uv_buf_t> buffers;
+  buffers.reserve(writing->parts.size());
   for (std::string& part : writing->parts)
     buffers.push_back(uv_buf_init(part.data(), static_cast<unsigned int>(part.size())));
   const int failed = uv_write(&writing->request, stream_, buffers.data(),
