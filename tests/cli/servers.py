@@ -1,4 +1,5 @@
 """Real Redis servers and controllers on loopback, for tests that need several."""
+import atexit
 import json
 import os
 import shutil
@@ -13,8 +14,12 @@ REDIS = "redis" if shutil.which("redis-server") else "valkey"
 
 
 def free_port():
-    with socket.create_server(("127.0.0.1", 0)) as free:
-        return free.getsockname()[1]
+    """Linux gives the port to nobody else while our socket is bound to it. A server with SO_REUSEADDR can listen."""
+    holder = socket.socket()
+    holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+    holder.bind(("127.0.0.1", 0))
+    atexit.register(holder.close)
+    return holder.getsockname()[1]
 
 
 def run(*words, **more):
