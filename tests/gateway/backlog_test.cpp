@@ -27,6 +27,12 @@ SharedChange define_network(const std::string& name) {
 
 struct Missing : RunningLoop {
   Missing() { backlog.open(disk, folder.file("missed")); }
+  // The loop runs once more when `disk` is gone, so no write may still wait for its `done`.
+  ~Missing() {
+    bool is_idle = false;
+    disk.then([&] { is_idle = true; });
+    CHECK(until([&] { return is_idle; }));
+  }
   std::string saved() {
     REQUIRE(until([&] { return !backlog.is_saving(); }));
     return reactor::read_file(folder.file("missed/h2"), Backlog::kMaxBytes).value();
