@@ -115,8 +115,10 @@ set_tests_properties(chaos_seeds PROPERTIES LABELS short)
 nemuri_tests(sim_command SUITE commands sim_tool)
 add_dependencies(sim_command_tests nemuri)
 target_compile_definitions(sim_command_tests PRIVATE NEMURI_BINARY="$<TARGET_FILE:nemuri>")
-# Under sanitizers, each of these takes minutes of CPU, and they share the cores.
-set_tests_properties(actors chaos repair sim sim_command PROPERTIES TIMEOUT 1800)
+set_tests_properties(actors chaos PROPERTIES TIMEOUT 1800)  # minutes of CPU under sanitizers
+if(SANITIZE STREQUAL "address")  # these then share two cores with actors and chaos for minutes
+  set_tests_properties(repair sim sim_command PROPERTIES TIMEOUT 1800)
+endif()
 python_test(sim_live "short;sanitize" sim_live/live_test.py)
 python_test(sim_live_cost short sim_live/cost_test.py)
 python_test(sim_live_commands commands sim_live/commands_test.py)
