@@ -14,7 +14,10 @@ REDIS = "redis" if shutil.which("redis-server") else "valkey"
 
 
 def free_port():
-    """Linux gives the port to nobody else while our socket is bound to it. A server with SO_REUSEADDR can listen."""
+    """Reserves a port until the tests end, so that Linux gives it to no other test.
+
+    Our socket is bound, but does not listen. So a server with SO_REUSEADDR can still use the port.
+    """
     holder = socket.socket()
     holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
     holder.bind(("127.0.0.1", 0))

@@ -27,7 +27,8 @@ SharedChange define_network(const std::string& name) {
 
 struct Missing : RunningLoop {
   Missing() { backlog.open(disk, folder.file("missed")); }
-  // The loop runs once more when `disk` is gone, so no write may still wait for its `done`.
+  // Waits for all writes and their callbacks. ~RunningLoop() runs the loop once more, and a late
+  // callback would then use `disk` after its destruction.
   ~Missing() {
     bool is_idle = false;
     disk.then([&] { is_idle = true; });
