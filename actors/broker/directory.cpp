@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "actors/broker/broker.h"
+#include "actors/broker/twin.h"
 #include "actors/pool/reachability.h"
 
 namespace actors {
@@ -28,19 +29,6 @@ bool may_still_exist(const Pool& pool, const ports::KeptDefinition& kept) {
   const auto host = pool.hosts.find(kept.host);
   return !kept.gone_at && host != pool.hosts.end() && !host->second.actor.connected() &&
          (!is_usable(host->second.actor.state()) || host->second.actor.record().is_dead());
-}
-
-// A host that exports a folder has the very file that its clients see. Folders and devices on
-// shared storage may look local, so their status tells nothing. None: the answers do not tell.
-std::optional<bool> is_twin(const ports::ResourceStatus* file, const ports::ResourceStatus* other) {
-  using enum ports::Condition;
-  if (!other) return std::nullopt;
-  if (other->condition == missing) return false;
-  if (other->condition == local_file) return true;
-  if (!file) return std::nullopt;
-  if (other->condition == exported_file) return !is_shared_file(*file);
-  if (is_shared_file(*other)) return file->condition == local_file;
-  return std::nullopt;
 }
 
 }  // namespace
@@ -183,8 +171,8 @@ ports::Broker::Later<std::vector<HostId>> Broker::hosts_with_twin(
     const std::vector<HostId> reported = hosts_with_volume(path);
     out->emplace();
     for (const HostId& other : all_hosts()) {
-      const bool has_twin = is_twin(own, status_in(survey, other, file))
-                                .value_or(std::ranges::contains(reported, other));
+      const bool has_twin = is_twin(path, own, status_in(survey, other, file),
+                                    std::ranges::contains(reported, other));
       if (other != host && (has_twin || (!is_for_all && std::ranges::contains(users, other))))
         (*out)->push_back(other);
     }

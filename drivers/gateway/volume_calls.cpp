@@ -12,7 +12,7 @@ namespace {
 
 constexpr std::size_t kMaxVolumes = 16'384;
 
-/// "POOL/NAME", and the volume's key. That is its path, unless it is a network disk or of LVM.
+/// "POOL/NAME", and the volume's key. That is its path only for a file or a partition.
 std::pair<std::string, std::string> volume_in(const Message& message) {
   Decoder in{message.body};
   const std::string pool = in.text(), name = in.text();
@@ -167,26 +167,43 @@ Call::Reply Call::find_host_for_change() {
       Encoder{}.text(object_of(request_).name).uuid({}).call(proc::storage_pool_is_active));
 }
 
+// The key of a volume of LVM or ZFS, or of a LUN, does not tell its device.
+reactor::Task<reactor::Result<std::string>> Call::path_on(HostId host) {
+  Decoder in{request_.body};
+  const std::string pool = in.text(), name = in.text(), key = in.text();
+  if (key.starts_with('/')) co_return key;
+  const Message question =
+      Encoder{}.text(pool).text(name).text(key).call(proc::storage_vol_get_path);
+  const auto reply = co_await ask(host, question, limit_on(host));
+  if (!reply.ok()) co_return reply.error();
+  if (!reply.value().ok())
+    co_return reactor::Error{reactor::Errc::refused, fault_in(reply.value()).text};
+  co_return Decoder{reply.value().body}.text();
+}
+
 // A client means the volume that it has just made, or whose VM it has just removed. While a VM
-// names the volume, it may well mean an unused one of that name elsewhere.
+// names the volume, it may well mean an unused one of that name elsewhere. A network disk has no
+// path on a host.
 reactor::Task<std::optional<std::string>> Call::why_ambiguous(HostId host) {
   constexpr reactor::Duration kJustNow{60'000};
-  const auto [name, key] = volume_in(request_);
-  if (!key.starts_with('/') || owner_of_volume(key) == host) co_return std::nullopt;
-  Hosts users = users_of(key, name);
-  if (const auto meant = peer_.meant.find(key);
+  const auto found = co_await path_on(host);
+  if (!found.ok()) co_return found.error().detail;
+  const std::string& path = found.value();
+  if (!path.starts_with('/') || owner_of_volume(path) == host) co_return std::nullopt;
+  Hosts users = users_of(path, volume_in(request_).first);
+  if (const auto meant = peer_.meant.find(path);
       meant != peer_.meant.end() && meant->second.host == host &&
       now() < meant->second.at + kJustNow && (meant->second.is_new || users.empty()))
     co_return std::nullopt;
-  if (const auto seen = shared_.volumes.find(key); seen != shared_.volumes.end())
+  if (const auto seen = shared_.volumes.find(path); seen != shared_.volumes.end())
     users.append_range(seen->second.users);
-  const auto twins = broker_.hosts_with_twin(host, key, users);
+  const auto twins = broker_.hosts_with_twin(host, path, users);
   while (!*twins)
     co_await kNextPoll;
   const Hosts& others = **twins;
   if (others.empty()) co_return std::nullopt;
   co_return host.text + " and " + others.front().text + " each have their own " +
-      actors::in_quotes(key) + "; use virsh on the host that you mean";
+      actors::in_quotes(path) + "; use virsh on the host that you mean";
 }
 
 }  // namespace drivers::gateway

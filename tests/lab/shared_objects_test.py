@@ -1,12 +1,15 @@
 #!/usr/bin/python3
 """Storage pools, volumes, networks and secrets on the pool's libvirt socket, while hosts differ or are off."""
+import os
 import pathlib
 import signal
 import time
 import unittest
 
-from lab import SHARED, until
-from other_tools import VIRT_INSTALL, ToolsTest, disk, tiny_vm
+import libvirt
+
+from lab import SHARED, run, until
+from other_tools import INPUTS, VIRT_INSTALL, ToolsTest, disk, tiny_vm
 from pool import Redis
 
 NETWORK = "<network><name>lan</name><forward mode='bridge'/><bridge name='br0'/></network>"
@@ -136,6 +139,43 @@ class SharedObjects(ToolsTest):
             self.virsh({"h1": "h2", "h2": "h1"}[keeper], f"vol-delete {name} --pool young")
             self.pool(f"vol-delete {name} --pool young")
             self.on(keeper, f"test ! -e {folder}/{name}")
+
+    def with_volume_group(self, host, *volumes):
+        """libvirt's own driver for LVM. A lab has no device mapper, so the volumes are loop devices."""
+        self.on(host, f"mkdir /dev/vg /run/lvm; cp {INPUTS}/lvm /run/lvm/lvs")
+        self.on(host, "cd /run/lvm; for tool in pvs vgs vgscan vgchange lvchange lvremove; do cp lvs $tool; done; "
+                      "mount -t overlay -o lowerdir=/run/lvm:/usr/sbin lvm /usr/sbin")
+        self.addCleanup(self.on, host, "virsh 'pool-destroy vg; pool-undefine vg'; umount -l /usr/sbin; rm -r /dev/vg")
+        for name in volumes:
+            device = run("losetup", "--find", "--show", self.file(f"{host}-{name}", "\0" * 4096)).stdout.strip()
+            self.addCleanup(run, "losetup", "--detach", device)
+            self.on(host, f"mknod /dev/vg/{name} b 7 {os.minor(os.stat(device).st_rdev)}")
+        self.virsh(host, "pool-define-as vg logical --source-name vg; pool-start vg")
+
+    def test_a_volume_of_lvm_is_not_deleted_while_another_host_has_one_of_its_name(self):
+        self.begin()
+        self.with_volume_group("h1", "data")
+        self.with_volume_group("h2", "data", "single")
+        for volume in ("data --pool vg", "/dev/vg/data"):
+            self.assertRegex(self.pool(f"vol-delete {volume}", check=False), "each have their own ./dev/vg/data")
+        self.pool("vol-delete single --pool vg")
+        self.assertEqual([self.on(host, "ls /dev/vg").split() for host in ("h1", "h2")], [["data"], ["data"]])
+
+    def test_a_client_changes_its_new_volume_although_another_host_gets_one_at_its_path(self):
+        folder = "/var/lib/libvirt/raced"
+        self.begin()
+        for host in ("h1", "h2"):
+            self.virsh(host, f"pool-define-as raced dir --target {folder}; pool-start --build raced")
+        client = libvirt.open(self.uri)
+        self.addCleanup(client.close)
+        volume = client.storagePoolLookupByName("raced").createXML(
+            "<volume><name>new.raw</name><capacity>4096</capacity></volume>")
+        own, other = ("h1", "h2") if self.on("h1", f"ls {folder}").strip() else ("h2", "h1")
+        self.virsh(other, "vol-create-as raced new.raw 4096")
+        self.assertIn("each have their own", self.pool("vol-resize new.raw 16384 --pool raced", check=False))
+        volume.resize(8192)
+        sizes = [int(self.on(host, f"stat -c %s {folder}/new.raw")) for host in (own, other)]
+        self.assertEqual(sizes, [8192, 4096])
 
     def test_a_shared_volume_changes_although_a_vm_that_is_shut_off_elsewhere_names_it(self):
         path = f"{SHARED}/named.raw"

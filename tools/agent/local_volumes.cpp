@@ -20,7 +20,7 @@ std::vector<std::string> folders_of_pools(const AgentSettings& settings) {
     if (file.ends_with(".xml"))
       out.append_range(drivers::xml::texts_at(
           text_of(pools / file),
-          "pool[@type='dir' or @type='fs' or @type='logical']/target/path/text()"));
+          "pool[@type='dir' or @type='fs' or @type='logical' or @type='zfs']/target/path/text()"));
   return out;
 }
 
