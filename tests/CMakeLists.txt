@@ -166,7 +166,6 @@ if(SANITIZE STREQUAL "fuzzer")
   add_executable(fuzz fuzz/fuzz.cpp ${commands})
   target_link_libraries(fuzz PRIVATE experiments views drivers_xml drivers_power drivers_energy
                         drivers_gateway drivers_local drivers_redis -fsanitize=fuzzer)
-  target_compile_options(fuzz PRIVATE -Wno-unused-result)
   file(GLOB corpora CONFIGURE_DEPENDS fuzz/corpus/*)
   foreach(corpus ${corpora})
     get_filename_component(name ${corpus} NAME)

@@ -86,7 +86,7 @@ void redis(Text text) {
   const redisReply list = array(entries);
   ReadBatch read{{"h1"}};
   read_stats(list, read);
-  parse_entries(to_value(list));
+  (void)parse_entries(to_value(list));
   const Value value = to_value(fields);
   check_again<actors::ports::HostSample>(decode_stats(value), encode_stats, decode_stats);
   for (const auto& item : value.items)
@@ -109,9 +109,9 @@ void journal(Text text) {
     if (!entry.ok()) continue;
     for (const actors::Input& input : entry.value().inputs)
       if (const auto* stats = std::get_if<actors::input::Stats>(&input))
-        next.value()->samples(*stats);
+        (void)next.value()->samples(*stats);
     INVARIANT(actors::read_entry(actors::to_fields(entry.value())).ok());
-    if (entry.value().state) actors::Replay{}.feed(entry.value());
+    if (entry.value().state) (void)actors::Replay{}.feed(entry.value());
   }
 }
 
@@ -176,15 +176,15 @@ void power(Text text) {
   drivers::power::reading_in(text, {.metric = "srv1"});
   drivers::power::reading_in(text, {.json = "/w/0"});
   const auto system = drivers::power::redfish::read_system(text);
-  if (system.ok()) drivers::power::redfish::choose(system.value());
+  if (system.ok()) (void)drivers::power::redfish::choose(system.value());
   drivers::power::redfish::read_root(text);
-  drivers::power::redfish::only_system(text);
+  (void)drivers::power::redfish::only_system(text);
   drivers::power::redfish::read_action_info(text);
   drivers::power::redfish::read_chassis("/chassis", text);
   drivers::power::redfish::read_reading(text);
   drivers::power::redfish::explain(400, text);
-  drivers::power::wsman::read_power_state(text);
-  drivers::power::wsman::read_power_state_change(text);
+  (void)drivers::power::wsman::read_power_state(text);
+  (void)drivers::power::wsman::read_power_state_change(text);
   const auto ipmi = drivers::power::bytes_of(std::string{text});
   drivers::power::reading_of_dcmi(ipmi);
   if (!ipmi.empty()) drivers::power::is_acpi_sleep(ipmi.front());
@@ -193,7 +193,7 @@ void power(Text text) {
 void trace(Text text) {
   for (const auto format :
        {drivers::sim::TraceFormat::planetlab, drivers::sim::TraceFormat::bitbrains})
-    drivers::sim::read_trace(std::string{text}, format, "trace");
+    (void)drivers::sim::read_trace(std::string{text}, format, "trace");
 }
 
 void wakes(Text text) {
