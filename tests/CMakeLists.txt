@@ -62,6 +62,10 @@ target_sources(workload_tests PRIVATE ${CMAKE_SOURCE_DIR}/tools/dev/workload/wor
 nemuri_tests(redis drivers_redis)
 nemuri_tests(libvirt drivers_libvirt)
 target_sources(libvirt_tests PRIVATE odd_libvirt.cpp)
+if(SANITIZE STREQUAL "thread")
+  target_sources(redis_tests PRIVATE visible_close.cpp)
+  target_sources(libvirt_tests PRIVATE visible_close.cpp)
+endif()
 nemuri_tests(gateway drivers_gateway)
 python_test(gateway_numbers tools gateway/numbers_test.py)
 nemuri_tests(os drivers_os)
@@ -116,8 +120,10 @@ nemuri_tests(sim_command SUITE commands sim_tool)
 add_dependencies(sim_command_tests nemuri)
 target_compile_definitions(sim_command_tests PRIVATE NEMURI_BINARY="$<TARGET_FILE:nemuri>")
 set_tests_properties(actors chaos PROPERTIES TIMEOUT 1800)  # minutes of CPU under sanitizers
-if(SANITIZE STREQUAL "address")  # these then share two cores with actors and chaos for minutes
-  set_tests_properties(repair sim sim_command PROPERTIES TIMEOUT 1800)
+# These five then need many minutes of CPU. At most two run at a time, so that each has a core.
+if(SANITIZE STREQUAL "address")
+  set_tests_properties(actors sim_command PROPERTIES TIMEOUT 3600 RESOURCE_LOCK first_core COST 100)
+  set_tests_properties(chaos repair sim PROPERTIES TIMEOUT 1800 RESOURCE_LOCK second_core COST 100)
 endif()
 python_test(sim_live "short;sanitize" sim_live/live_test.py)
 python_test(sim_live_cost short sim_live/cost_test.py)
