@@ -1,4 +1,5 @@
-// Tells whether two hosts have different volumes at one path.
+// Tells whether two hosts have different volumes at one path, so that a client cannot delete or
+// overwrite the wrong one.
 #pragma once
 
 #include "actors/policy/suitability.h"

@@ -104,7 +104,7 @@ class Call {
   reactor::Task<std::optional<Message>> why_not_create();
   /// Leaves the host for the change in `answered_by_`, unless it returns an error.
   Reply find_host_for_change();
-  /// The path of the call's volume on this host, which has it.
+  /// Returns the path of the call's volume on this host. The host must have that volume.
   reactor::Task<reactor::Result<std::string>> path_on(HostId host);
   /// Says why the client may mean the volume of another host than this one. None: it does not.
   reactor::Task<std::optional<std::string>> why_ambiguous(HostId host);

@@ -167,7 +167,7 @@ Call::Reply Call::find_host_for_change() {
       Encoder{}.text(object_of(request_).name).uuid({}).call(proc::storage_pool_is_active));
 }
 
-// The key of a volume of LVM or ZFS, or of a LUN, does not tell its device.
+// Asks the host for the path unless the key is one. For LVM, ZFS and LUNs, the key is only an id.
 reactor::Task<reactor::Result<std::string>> Call::path_on(HostId host) {
   Decoder in{request_.body};
   const std::string pool = in.text(), name = in.text(), key = in.text();

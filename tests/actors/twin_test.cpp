@@ -1,4 +1,4 @@
-// Which answers of two agents mean that their hosts have different volumes at one path.
+// Tests is_twin(), which keeps a client from deleting the volume of the wrong host.
 #include "actors/broker/twin.h"
 
 #include <doctest/doctest.h>
