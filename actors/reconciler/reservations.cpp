@@ -22,6 +22,17 @@ Kib rounded_down(Kib amount, Kib whole) {
   return step * (std::max(amount, Kib{}).count / step.count);
 }
 
+// True if the last sample contradicts the bookings. After a restart they lack the swap. And memory
+// returns from swap within seconds, so they can offer RAM to a newcomer that is already taken.
+bool are_bookings_behind(const Host& host) {
+  const Kib rounding = host.use.memory / kSteps;
+  if (host.use.away == Kib{})
+    return host.load.swapped() > rounding && host.use.reclaimable == Kib{};
+  const Kib booked = host.use.memory - host.use.huge_pages - host.use.away +
+                     ports::kQemuOverhead * std::ssize(host.use.residents);
+  return host.load.memory() - host.load.memory_of_programs() > booked + rounding;
+}
+
 }  // namespace
 
 bool Reservations::reclaims() const {
@@ -31,9 +42,8 @@ bool Reservations::reclaims() const {
 void Reservations::update() {
   for (Host* host : context_.queue.hosts()) {
     if (!reclaims() && host->use.reclaimable == Kib{} && host->swap.usable == Kib{}) continue;
-    const bool is_behind = host->load.swapped() > host->use.memory / kSteps &&
-                           host->use.reclaimable == Kib{};  // after a restart
-    if (host->load.take_need_rose() || is_behind || context_.now >= host->reserve_memory_at)
+    if (host->load.take_need_rose() || are_bookings_behind(*host) ||
+        context_.now >= host->reserve_memory_at)
       update(*host);
   }
 }

@@ -185,6 +185,22 @@ TEST_CASE_FIXTURE(Pool, "reclaim: all guests grow at once, so a host wakes and n
   CHECK(runs_freely());
 }
 
+// Otherwise the host admits a VM into RAM that is taken, and Linux must swap in haste, or kill.
+TEST_CASE_FIXTURE(Pool, "reclaim: memory that returns from swap is booked with the next sample") {
+  pack();
+  const auto booked_as_away = [this] {
+    return sim->reconciler().pool().hosts.at({"first"}).use.away;
+  };
+  const Kib at_first = swapped();
+  for (std::size_t vm = 0; vm < 12; ++vm) {
+    const Kib before = swapped();
+    world().swap_in(0, vm, kGib);
+    run(1s);
+    CHECK(booked_as_away() <= before + kGib * 2);  // the bookings are rounded to 1/128
+  }
+  CHECK(swapped() < at_first - kGib * 4);
+}
+
 TEST_CASE_FIXTURE(Pool, "Linux swaps until an overfull host fits, with the pool of zswap") {
   scenario.faults = {{FaultKind::controller_killed, {}, 1ms, 1h},
                      {FaultKind::agent_dead, {"first"}, 1ms, 1h}};
