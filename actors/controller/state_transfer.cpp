@@ -37,6 +37,20 @@ const ports::ResourceStatus* answer_about(const StateFile& file, const Survey& s
   return status && status->condition != ports::Condition::timeout ? status : nullptr;
 }
 
+// libvirt keeps a definition as long as it has snapshots, so their metadata must go first. If the
+// definition then stays, because somebody has just started the VM, it gets the metadata back.
+void undefine_with_snapshots(ports::Hypervisor& hypervisor, const HostId& host, const VmId& vm,
+                             const ports::VmSnapshots& snapshots, const ports::Done<Unit>& done) {
+  const auto undefined = [=, &hypervisor](const Result<Unit>& result) {
+    if (result.ok()) return done(result);
+    hypervisor.restore_snapshots(host, vm, snapshots, [=](const Result<Unit>&) { done(result); });
+  };
+  hypervisor.remove_snapshots(host, vm, snapshots, [=, &hypervisor](const Result<Unit>& removed) {
+    if (!removed.ok()) return done(removed);
+    hypervisor.act({host, vm, ports::DomainAct::undefine}, undefined);
+  });
+}
+
 }  // namespace
 
 // A later step defines the VM, so its definition is kept; see DefinitionCache::lacks_definition().
@@ -78,7 +92,8 @@ void Controller::restore_files(const KeptDefinition& kept, const HostId& host,
   });
 }
 
-// The old host gives the metadata up only when the new host has it.
+// The old host gives the metadata up only when the new host has it, and only with its definition.
+// Otherwise the VM could start there without its snapshots before the next step.
 void Controller::move_snapshots(const VmId& vm, const RepairStep& step,
                                 const ports::Done<Unit>& done) {
   if (step.from.text.empty()) {
@@ -92,7 +107,7 @@ void Controller::move_snapshots(const VmId& vm, const RepairStep& step,
     ports_.hypervisor.restore_snapshots(
         step.host, vm, snapshots, [=, this](const Result<Unit>& restored) {
           if (!restored.ok()) return done(restored);
-          ports_.hypervisor.remove_snapshots(step.from, vm, snapshots, done);
+          undefine_with_snapshots(ports_.hypervisor, step.from, vm, snapshots, done);
         });
   });
 }

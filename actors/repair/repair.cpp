@@ -17,11 +17,17 @@ const ports::DomainStatus* status_on(const input::Searched& found, const HostId&
   return answer != found.answers.end() && answer->status ? &*answer->status : nullptr;
 }
 
-bool shows_result(RepairAction action, ports::DomainState state) {
+// Snapshots have moved when their old host has given up its definition.
+bool shows_result(const RepairStep& step, const input::Searched& found) {
   using enum RepairAction;
-  switch (action) {
+  const ports::DomainStatus* status =
+      status_on(found, step.action == move_snapshots ? step.from : step.host);
+  if (!status) return false;
+  const ports::DomainState state = status->state;
+  switch (step.action) {
     case destroy:
     case discard: return is_gone(state);
+    case move_snapshots:
     case undefine: return state == ports::DomainState::absent;
     case define: return state == ports::DomainState::shut_off;
     case resume:
@@ -31,7 +37,6 @@ bool shows_result(RepairAction action, ports::DomainState state) {
     case autostart:
     case check_target:
     case copy_files:
-    case move_snapshots:
     case wipe_files: break;
   }
   return false;
@@ -102,8 +107,8 @@ RepairOutcome Repair::take(Instant now, const RepairFacts& facts, const reactor:
 // A VM that libvirt is starting looks like an incomplete copy.
 RepairOutcome Repair::take(Instant now, const RepairFacts& facts, const input::Searched& found) {
   if (phase_ != Phase::searching) return {};
+  if (shows_result(step(), found)) return end_step(now, std::nullopt);
   const ports::DomainStatus* there = status_on(found, step().host);
-  if (there && shows_result(step().action, there->state)) return end_step(now, std::nullopt);
   if (!there || failure_)
     return end_step(now, failure_.value_or(step().host.text + " does not answer"));
   if (step().boots() && is_restored(*there)) return retry(now, "libvirt has started the VM");

@@ -81,6 +81,26 @@ TEST_CASE("shut off: the controller or Redis fails at any step of the move: noth
       }
 }
 
+TEST_CASE("shut off: its owner starts the VM during the move: it keeps its snapshots") {
+  int moves_that_failed = 0;
+  for (Duration delay{}; delay < 80ms; delay += 4ms) {
+    ShutOffPool pool;
+    World& world = pool.run.models().world();
+    pool.run.recover({{}, "a", {.on = HostId{"h2"}}});
+    while (!world.known_on(1).contains(0) && pool.now < Instant{5min})
+      pool.wait(1ms);
+    pool.wait(delay);
+    if (!world.known_on(0).contains(0)) break;
+    pool.run.checker().expect_start(0);
+    world.begin(0, 0);
+    pool.wait(10s);
+    INFO(delay.count(), " ms after the new definition\n", pool.tail);
+    CHECK(world.snapshots(0).size() == 1);
+    moves_that_failed += pool.said[ReasonCode::repair_failed];
+  }
+  CHECK(moves_that_failed > 5);
+}
+
 TEST_CASE("shut off: the VM stays while the pool is paused, or it or its host is inhibited") {
   for (api::Inhibit request : {api::Inhibit{{}, {}, "work", actors::Inhibit::pause},
                                api::Inhibit{{}, "a", "work"}, api::Inhibit{{}, "h1", "work"}}) {
