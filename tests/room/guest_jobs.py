@@ -1,4 +1,4 @@
-"""guest_jobs.py STEP [WORD...]: a step of swap_test.py with real programs. Runs in a server, and prints JSON."""
+"""guest_jobs.py STEP [WORD...]: a step of swap_jobs_test.py with real programs. Runs in a server, and prints JSON."""
 import concurrent.futures
 import contextlib
 import json
