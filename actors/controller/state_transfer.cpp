@@ -37,8 +37,8 @@ const ports::ResourceStatus* answer_about(const StateFile& file, const Survey& s
   return status && status->condition != ports::Condition::timeout ? status : nullptr;
 }
 
-// libvirt keeps a definition as long as it has snapshots, so their metadata must go first. If the
-// definition then stays, because somebody has just started the VM, it gets the metadata back.
+// Removes the snapshots' metadata and then the definition, because libvirt undefines no VM that has
+// snapshots. If the definition stays, as when the VM has just started, it gets the metadata back.
 void undefine_with_snapshots(ports::Hypervisor& hypervisor, const HostId& host, const VmId& vm,
                              const ports::VmSnapshots& snapshots, const ports::Done<Unit>& done) {
   const auto undefined = [=, &hypervisor](const Result<Unit>& result) {
@@ -92,8 +92,8 @@ void Controller::restore_files(const KeptDefinition& kept, const HostId& host,
   });
 }
 
-// The old host gives the metadata up only when the new host has it, and only with its definition.
-// Otherwise the VM could start there without its snapshots before the next step.
+// Copies the snapshots' metadata to the new host, and then removes it and the VM's definition from
+// the old one. Both go in one step, or somebody could start the VM there without its snapshots.
 void Controller::move_snapshots(const VmId& vm, const RepairStep& step,
                                 const ports::Done<Unit>& done) {
   if (step.from.text.empty()) {

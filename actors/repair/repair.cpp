@@ -17,7 +17,8 @@ const ports::DomainStatus* status_on(const input::Searched& found, const HostId&
   return answer != found.answers.end() && answer->status ? &*answer->status : nullptr;
 }
 
-// Snapshots have moved when their old host has given up its definition.
+// True if the hosts' answers show that the step is done. For move_snapshots, the old host's answer
+// counts, because that step ends by removing the definition there.
 bool shows_result(const RepairStep& step, const input::Searched& found) {
   using enum RepairAction;
   const ports::DomainStatus* status =

@@ -185,7 +185,8 @@ TEST_CASE_FIXTURE(Pool, "reclaim: all guests grow at once, so a host wakes and n
   CHECK(runs_freely());
 }
 
-// Otherwise the host admits a VM into RAM that is taken, and Linux must swap in haste, or kill.
+// Reads memory back from swap each second, and checks that the bookings follow. If they lag, the
+// host admits a VM into RAM that is taken, and Linux must swap in haste, or kill.
 TEST_CASE_FIXTURE(Pool, "reclaim: memory that returns from swap is booked with the next sample") {
   pack();
   const auto booked_as_away = [this] {
