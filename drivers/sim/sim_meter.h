@@ -21,6 +21,7 @@ class SimMeter final : public actors::ports::Meter {
   World& world_;
   const std::vector<SwitchModel> switches_;
   std::vector<std::int64_t> energy_uj_;  ///< of each host, at the last reading
+  reactor::Instant read_at_{};
   actors::ports::MeterListener* listener_ = nullptr;
 };
 
