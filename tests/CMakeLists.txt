@@ -136,6 +136,9 @@ python_test(meters power power/meters_test.py)
 # The live page in a browser.
 python_test(web_page commands web/page_test.py)
 python_test(web_failure commands web/failure_test.py)
+python_test(web_large_pool commands web/large_pool_test.py)
+python_test(web_outage commands web/outage_test.py)
+python_test(pool_report commands report/pool_report_test.py)
 python_test(web_dry_run commands web/dry_run_test.py)
 # /metrics, the alert rules and the dashboard, with a real Prometheus.
 python_test(web_prometheus power web/prometheus_test.py)
@@ -229,7 +232,7 @@ file(GLOB lab_tests RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/lab CONFIGURE_DEPENDS l
 lab_suite(short thin_path)
 lab_suite(lab alerts doctor last_night memory network_disks operator paper poweroff snapshots target_check wake watts)
 lab_suite(migrations faults precopy resume takeover twice)
-lab_suite(outages failover recover redis)
+lab_suite(outages failover page recover redis)
 lab_suite(hands hands)
 lab_suite(tools clients in_use placement screens shared_objects socket vm_state)
 if(lab_tests)

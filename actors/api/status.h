@@ -358,10 +358,12 @@ struct LoadSpan {
 /// The past of a VM.
 struct VmPast {
   VmId id{};
-  std::optional<HostId> host{};   ///< where it runs now
-  std::vector<LoadSpan> loads{};  ///< the oldest first
+  std::optional<HostId> host{};       ///< where it runs now
+  std::vector<LoadSpan> loads{};      ///< the oldest first
+  std::optional<Mcores> threshold{};  ///< its return threshold
   static void fields(auto& archive, auto& self) {
     archive("id", self.id)("host", self.host)("loads", self.loads);
+    archive("threshold_mcores", self.threshold);
   }
 };
 
@@ -372,10 +374,11 @@ struct Explanation {
   std::string state{};            ///< of the host or VM
   std::optional<Duration> age{};  ///< time in this state
   std::vector<ExplanationLine> lines{};
-  std::optional<VmPast> past{};  ///< only with `since_ms`
+  std::optional<VmPast> past{};                         ///< only with `since_ms`
+  std::optional<std::vector<ExplanationLine>> rules{};  ///< hold, return threshold and tickets
   static void fields(auto& archive, auto& self) {
     archive("name", self.name)("state", self.state)("for_ms", self.age)("lines", self.lines);
-    archive("past", self.past);
+    archive("past", self.past)("rules", self.rules);
   }
 };
 

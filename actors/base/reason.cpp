@@ -26,7 +26,7 @@ std::string duration_text(std::int64_t ms) {
 
 std::string value_text(std::int64_t value, char unit) {
   switch (unit) {
-    case 'm': return fmt::format("{}.{:02} cores", value / 1000, value % 1000 / 10);
+    case 'm': return cores_text({value}) + " cores";
     case 'k':
       return value < 1024 ? fmt::format("{} KiB", value) : fmt::format("{} MiB", value / 1024);
     case 'd': return duration_text(value);

@@ -87,7 +87,7 @@ std::string in_quotes(std::string_view text) {
 
 std::string as_name(std::string_view name) {
   const auto in_word = [](char c) {
-    return is_plain(c) && c != ' ' && c != '"';
+    return is_plain(c) && c != ' ' && c != '"' && c != '`';
   };  // ASCII only, because Unicode has more kinds of spaces
   const bool one_word = !name.empty() && std::ranges::all_of(name, in_word);
   // Short enough that a message with several names is not cut between two quotes.
@@ -113,6 +113,10 @@ std::string vm_word(std::string_view name, const VmId& vm) {
   const bool like_id = name.find_first_not_of("+0123456789") == name.npos;
   const bool is_safe = shell_word(name) == name && !name.starts_with('-') && !like_uuid && !like_id;
   return is_safe ? std::string{name} : vm.text();
+}
+
+std::string cores_text(Mcores cpu) {
+  return fmt::format("{}.{:02}", cpu.count / 1'000, cpu.count % 1'000 / 10);
 }
 
 std::optional<std::int64_t> to_number(std::string_view text, std::int64_t min, std::int64_t max) {

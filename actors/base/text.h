@@ -11,6 +11,7 @@
 
 #include "actors/base/ids.h"
 #include "actors/base/json_text.h"
+#include "actors/base/units.h"
 
 namespace actors {
 
@@ -49,6 +50,9 @@ std::string vm_word(std::string_view name, const VmId& vm);
 
 /// Formats a time in few characters: "1m 5s", "20.1s".
 std::string age_text(reactor::Duration age);
+
+/// Formats CPU as cores, without the unit: "0.65".
+std::string cores_text(Mcores cpu);
 
 /// Parses a decimal number without a sign. None: the text contains anything else, or the number is
 /// not between `min` and `max`.

@@ -59,6 +59,8 @@ ports::Joules EnergyAccounts::HostAccount::sum() const {
   out.busy_ms = busy.count();
   out.waited_ms = waited.count();
   out.swap_written_kib = swap_written.count;
+  out.asleep_ms = slept.count();
+  out.moves = moves;
   return out;
 }
 
@@ -92,6 +94,11 @@ std::optional<std::int64_t> EnergyAccounts::power_of(const HostId& host) const {
 bool EnergyAccounts::is_metered(const HostId& host) const {
   const auto account = accounts_.find(host.text);
   return account != accounts_.end() && account->second.is_metered;
+}
+
+void EnergyAccounts::note(const Change& line) {
+  const bool ends_migration = line.kind == ActorKind::migration && line.from != line.to;
+  if (ends_migration && line.to == name_of(Phase::complete)) ++accounts_[line.host].moves;
 }
 
 // For the ideal, the first hosts take the whole load, and all others sleep.
@@ -148,6 +155,7 @@ void EnergyAccounts::book(Instant now, const Second& second) {
         doing(account, second));
   const Duration time = account.used.energy().covered - covered;
   account.busy += time * second.used / second.capacity;
+  if (host.actor.state() == HostState::asleep) account.slept += time;
   if (is_awake(host)) account.waited += time * host.load.cpu_wait().count / 1'000;
 }
 
@@ -236,7 +244,7 @@ std::vector<ports::EnergyEntry> EnergyAccounts::close(Duration at) {
     ports::Joules sum = account.sum();
     const ports::Joules before = std::exchange(account.told, sum);
     sum -= before;
-    if (sum.covered_ms > 0) out.push_back({at, host, sum});
+    if (sum.covered_ms > 0 || sum.moves > 0) out.push_back({at, host, sum});
   }
   return out;
 }

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "actors/energy/ledger.h"
+#include "actors/messages/change.h"
 #include "actors/pool/pool.h"
 #include "actors/ports/meter.h"
 #include "actors/ports/power_model.h"
@@ -28,6 +29,8 @@ class EnergyAccounts final : public ports::MeterListener {
   }
   void read(const ports::MeterReading& reading) override;
 
+  /// Call it with each line of the tail, so that the moves are counted.
+  void note(const Change& line);
   /// Call it once a second.
   void book(reactor::Instant now, const Pool& pool);
 
@@ -63,7 +66,8 @@ class EnergyAccounts final : public ports::MeterListener {
     HostAccount();
 
     Account used, all_awake, ideal;
-    Duration metered{}, busy{}, waited{};
+    Duration metered{}, busy{}, waited{}, slept{};
+    std::int64_t moves = 0;
     Kib swap_written{};
     std::optional<Kib> swap_total;  ///< of the host's record, at the last call of book()
     ports::Joules told;             ///< the energy that close() has already returned

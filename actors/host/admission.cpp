@@ -275,10 +275,10 @@ std::size_t Admission::place_of(const VmId& vm) const {
                                   requests_.begin());
 }
 
-std::vector<VmId> Admission::newcomers() const {
+std::vector<VmId> Admission::vms_in(RequestState state) const {
   std::vector<VmId> out;
   for (const Request& request : requests_)
-    if (request.state == settling) out.push_back(request.vm);
+    if (request.state == state) out.push_back(request.vm);
   return out;
 }
 

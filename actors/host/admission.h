@@ -122,8 +122,10 @@ class Admission {
   std::optional<RequestState> state_of(const VmId& vm) const;
   /// The place of the VM's request in the order of service.
   std::size_t place_of(const VmId& vm) const;
+  /// The VMs whose requests are in this state, in the order of service.
+  std::vector<VmId> vms_in(RequestState state) const;
   /// VMs that arrived, but were not measured for a full window yet.
-  std::vector<VmId> newcomers() const;
+  std::vector<VmId> newcomers() const { return vms_in(RequestState::settling); }
 
   static void fields(auto& archive, auto& self) {
     archive("host", self.host_)("used_cpu", self.used_cpu_)("used_memory", self.used_memory_);

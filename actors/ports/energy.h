@@ -35,7 +35,10 @@ struct Joules {
   std::int64_t busy_ms = 0;     ///< CPU use, as time with all cores of the host busy
   std::int64_t waited_ms = 0;   ///< time that VMs waited for CPU, summed over their vCPUs
   std::int64_t swap_written_kib = 0;  ///< by a host that has swap for guests
+  std::int64_t asleep_ms = 0;         ///< the part of `covered_ms` in which the host slept
+  std::int64_t moves = 0;             ///< complete migrations away from the host
 
+  std::int64_t of(Cause cause) const { return used[static_cast<std::size_t>(cause)]; }
   std::int64_t total() const {
     std::int64_t sum = 0;
     for (const std::int64_t part : used)
@@ -56,6 +59,8 @@ struct Joules {
     busy_ms += sign * other.busy_ms;
     waited_ms += sign * other.waited_ms;
     swap_written_kib += sign * other.swap_written_kib;
+    asleep_ms += sign * other.asleep_ms;
+    moves += sign * other.moves;
     return *this;
   }
 };
@@ -65,6 +70,7 @@ struct EnergyEntry {
   reactor::Duration at{};  ///< start of the minute or hour, since 1970
   std::string name;
   Joules joules;
+  bool counts_moves = true;  ///< false: the release that wrote it did not count `Joules::moves`
 };
 
 }  // namespace ports

@@ -12,6 +12,7 @@
 #include "actors/pool/reachability.h"
 #include "actors/pool/vm_lookup.h"
 #include "actors/views/status.h"
+#include "actors/views/three_rules.h"
 
 namespace actors {
 
@@ -55,7 +56,9 @@ class Explainer {
     for (const VmId& vm : host.watched())
       if (const Copy& part = pool_.inventory.at(vm).on(host.name()); part.alone_since)
         say(part.name, "only an incomplete copy; see nemuri status");
-    return whole(host.name().text, name_of(host.actor.state()), host.actor.since());
+    api::Explanation out = whole(host.name().text, name_of(host.actor.state()), host.actor.since());
+    out.rules = rules_of(pool_, host);
+    return out;
   }
 
   api::Explanation of(const VmId& id, const Vm& vm) {
@@ -86,7 +89,9 @@ class Explainer {
       say(host->name().text, host->name() == actor.host()     ? "runs here"
                              : host->name() == actor.target() ? "it moves here"
                                                               : room_on(*host, id));
-    return whole(vm.name, name_of(actor.state()), actor.since());
+    api::Explanation out = whole(vm.name, name_of(actor.state()), actor.since());
+    out.rules = rules_of(now_, pool_, id);
+    return out;
   }
 
   api::Explanation of(const InactiveVm& vm) {
@@ -211,7 +216,10 @@ class Explainer {
 
 api::VmPast past_of(Instant now, const Pool& pool, const VmId& id, Duration since) {
   api::VmPast out{id};
-  if (const auto vm = pool.vms.find(id); vm != pool.vms.end()) out.host = vm->second.actor.host();
+  if (const auto vm = pool.vms.find(id); vm != pool.vms.end()) {
+    out.host = vm->second.actor.host();
+    out.threshold = return_threshold(pool.settings, vm->second.vcpus);
+  }
   const LoadHistory* history = pool.history.find(id);
   if (!history) return out;
   const Duration local_now = now.time_since_epoch() + pool.history.local_time;

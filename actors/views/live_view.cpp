@@ -1,10 +1,7 @@
 #include "actors/views/live_view.h"
 
-#include <nlohmann/json.hpp>
-
-#include "actors/base/json.h"
-#include "actors/pool/memory.h"
-#include "actors/pool/reachability.h"
+#include "actors/base/text.h"
+#include "actors/ports/broker.h"
 #include "actors/views/status.h"
 
 namespace actors {
@@ -13,78 +10,107 @@ using reactor::Instant;
 
 namespace {
 
-// Returns [id, name, state, CPU use, maximum memory, CPU wait, target host]. CPU is in milli-cores,
-// memory in KiB.
-Json vm_view(Instant now, const Pool& pool, const Host& host, const VmId& id) {
-  const Vm& vm = pool.vms.at(id);
-  return {id.text(),
-          vm.name,
-          shown_state(now, pool, vm),
-          host.load.latest(id).count,
-          vm.max_memory.count,
-          host.load.cpu_wait(id).count,
-          vm.place.target.text};
+// A VM that nemuri moves is paused for a moment, but that is not what people want to know.
+bool is_shown_as_paused(const Pool& pool, const api::VmStatus& vm) {
+  const bool rests = vm.state == name_of(VmState::running) ||
+                     vm.state == name_of(VmState::unmanaged) ||
+                     vm.state == name_of(VmState::unknown);
+  return rests && pool.inventory.at(vm.id).on(vm.host).state == ports::DomainState::paused;
 }
 
-std::string why(Instant now, const Pool& pool, const EnergyAccounts& accounts, const Host& host) {
-  if (host.actor.in_maintenance()) return "in maintenance";
-  const auto reason = host.actor.left_awake(now, pool.settings.power);
-  if (reason) return to_text(*reason);
-  const auto meter = accounts.meters().find(host.name().text);
-  if (meter != accounts.meters().end() && !meter->second.refused.empty())
-    return "its watt meter fails; see nemuri status --meters";
-  const std::string duties = host.actor.duties();
-  return host.actor.may_sleep() || duties.empty() ? "" : "never sleeps: " + duties;
-}
-
-Json host_view(Instant now, const Pool& pool, const EnergyAccounts& accounts, const Host& host) {
-  Json out{{"n", host.name().text},
-           {"s", name_of(host.actor.state())},
-           {"f", (now - host.actor.since()).count()},
-           {"c", host.load.latest().count},
-           {"m", pool.capacity(host).count},
-           {"k", host.actor.info() ? host.actor.info()->memory.count : 0},
-           {"u", given_by(pool, host).count},
-           {"need", needed_on(pool, host).count},
-           {"l", memory_for_vms(pool, host).count},
-           {"v", Json::array()}};
-  const PowerProfile& profile = host.actor.profile();
-  if (profile.powers_off()) out["o"] = profile.up_takes.count();
-  if (const auto power = accounts.power_of(host.name())) out["w"] = *power;
-  if (!accounts.is_metered(host.name())) out["e"] = true;
-  if (std::string text = why(now, pool, accounts, host); !text.empty()) out["y"] = std::move(text);
-  for (const VmId& id : host.use.residents)
-    out["v"].push_back(vm_view(now, pool, host, id));
+LiveVm live_vm(const Pool& pool, const api::VmStatus& vm) {
+  LiveVm out{.id = vm.id,
+             .name = vm.name,
+             .host = vm.host,
+             .state = is_shown_as_paused(pool, vm) ? "paused" : vm.state,
+             .target = vm.target,
+             .cpu = vm.cpu,
+             .vcpus = vm.vcpus,
+             .memory = vm.max_memory};
+  if (vm.cpu_wait >= api::kNotableCpuWait) out.cpu_wait = vm.cpu_wait;
+  if (vm.notable && vm.waits) out.note = vm.waits->why;
+  if (const Migration* migration = pool.migration_of(vm.id))
+    if (const auto copy = precopy_status(*migration)) out.note = to_text(*copy);
   return out;
+}
+
+LiveVm live_vm(const Pool& pool, const api::InactiveVmStatus& vm) {
+  return {.id = vm.id,
+          .name = vm.name,
+          .host = vm.host,
+          .state = std::string{name_of(vm.state)},
+          .memory = pool.inventory.at(vm.id).on(vm.host).max_memory,
+          .note = vm.waits ? std::optional{vm.waits->why} : vm.why_not};
+}
+
+std::optional<std::string> note_on(const api::HostStatus& host, const EnergyAccounts& accounts) {
+  if (host.maintenance) return std::nullopt;  // the page says so itself
+  if (host.waits) return (host.waits->code ? "" : "waits for ") + host.waits->why;
+  const auto meter = accounts.meters().find(host.name.text);
+  if (meter != accounts.meters().end() && !meter->second.refused.empty())
+    return "its watt meter fails; see `nemuri status --meters`";
+  if (!host.power.may_sleep && host.power.duties) return "never sleeps: " + *host.power.duties;
+  return std::nullopt;
+}
+
+// Each move begins a new window on its hosts. Until that has an average, the last sample counts.
+LiveHost live_host(const Pool& pool, const EnergyAccounts& accounts, const api::HostStatus& host) {
+  const Host& known = pool.hosts.at(host.name);
+  std::optional<Mcores> cpu = host.cpu;
+  if (!cpu && host.state == HostState::awake) cpu = known.load.latest();
+  return {.name = host.name,
+          .state = host.state,
+          .age = host.age,
+          .powers_off = known.actor.profile().powers_off(),
+          .maintenance = host.maintenance,
+          .cpu = cpu,
+          .capacity = host.capacity,
+          .memory_given = host.memory_given,
+          .memory_needed = host.memory_needed,
+          .memory_limit = host.memory_limit,
+          .milliwatts = accounts.power_of(host.name),
+          .metered = accounts.is_metered(host.name),
+          .note = note_on(host, accounts)};
+}
+
+std::string command_for(const Alert& alert) {
+  if (const auto vm = VmId::parse(alert.id); vm && alert.actor == ActorKind::vm)
+    return "nemuri explain " + vm_word(alert.name, *vm);
+  if (alert.actor == ActorKind::host) return "nemuri explain " + shell_word(alert.id);
+  return "nemuri status";
 }
 
 }  // namespace
 
-Json live_view(Instant now, const Reconciler& reconciler, const EnergyAccounts& accounts,
-               const ports::Joules& today) {
-  const Pool& pool = reconciler.pool();
-  const EnergyAccounts::Power& power = accounts.power();
-  Json out{
-      {"pool", pool.settings.pool},
-      {"state", name_of(reconciler.pool_state())},
-      {"dry_run", pool.settings.dry_run},
-      {"power", {power.now, power.all_awake, power.ideal}},
-      {"today", {today.total(), today.all_awake, today.ideal, today.metered_ms, today.covered_ms}},
-      {"alerts", Json::array()},
-      {"hosts", Json::array()}};
-  for (const Alert& alert : reconciler.alerts().open())
-    out["alerts"].push_back({{"name", alert.name},
-                             {"for_ms", (now - alert.since).count()},
-                             {"text", to_text(alert.reason)}});
-  if (!reconciler.leads())
-    out["why"] = *reconciler.why_not_leading();
-  else if (reconciler.why_held())
-    out["why"] = to_text(*reconciler.why_held());
-  for (const Host* host : pool.in_order())
-    out["hosts"].push_back(host_view(now, pool, accounts, *host));
-  for (const auto& [id, migration] : pool.migrations)
-    if (const auto copy = precopy_status(migration))
-      out["copies"][migration.plan().vm.text()] = to_text(*copy);
+LiveView live_view(Instant now, const Controller& controller, const EnergyAccounts& accounts) {
+  const Pool& pool = controller.reconciler().pool();
+  const api::Status status = status_of(now, controller.reconciler(), controller.definitions());
+  LiveView out{.pool = status.pool,
+               .state = status.state,
+               .why = status.why,
+               .dry_run = status.dry_run,
+               .used_mw = accounts.power().now,
+               .all_awake_mw = accounts.power().all_awake,
+               .notes = status.warnings};
+  if (status.repair) out.notes.push_back("A repair is at work: " + *status.repair);
+  if (status.reboot) out.notes.push_back("Reboot: " + *status.reboot);
+  for (const Alert& alert : controller.reconciler().alerts().open())
+    out.alerts.push_back({.actor = alert.actor,
+                          .id = alert.id,
+                          .name = alert.name,
+                          .age = now - alert.since,
+                          .text = to_text(alert.reason),
+                          .command = command_for(alert)});
+  for (const api::HostStatus& host : status.hosts)
+    out.hosts.push_back(live_host(pool, accounts, host));
+  for (const api::VmStatus& vm : status.vms)
+    out.vms.push_back(live_vm(pool, vm));
+  const auto lost_with_host = unrecovered(pool, controller.definitions());
+  for (const api::InactiveVmStatus& vm : status.shut_off) {
+    out.vms.push_back(live_vm(pool, vm));
+    if (std::ranges::contains(lost_with_host, vm.id, &api::InactiveVmStatus::id))
+      out.vms.back().state = name_of(ports::Reachability::stopped);
+  }
   return out;
 }
 

@@ -345,6 +345,15 @@ api::Status status_of(Instant now, const Reconciler& reconciler) {
   return out;
 }
 
+api::Status status_of(Instant now, const Reconciler& reconciler,
+                      const ports::Definitions& definitions) {
+  api::Status out = status_of(now, reconciler);
+  std::ranges::move(unrecovered(reconciler.pool(), definitions), std::back_inserter(out.shut_off));
+  if (auto warning = without_failover(reconciler.pool(), definitions))
+    out.warnings.push_back(*std::move(warning));
+  return out;
+}
+
 std::vector<api::InactiveVmStatus> unrecovered(const Pool& pool,
                                                const ports::Definitions& definitions) {
   std::vector<api::InactiveVmStatus> out;

@@ -9,6 +9,9 @@ namespace actors {
 
 /// Leaves the ControlPlane empty, because only the daemon knows it.
 api::Status status_of(reactor::Instant now, const Reconciler& reconciler);
+/// Also has the results of unrecovered() and without_failover().
+api::Status status_of(reactor::Instant now, const Reconciler& reconciler,
+                      const ports::Definitions& definitions);
 /// The VMs that ran on a dead host, and that no host has since.
 std::vector<api::InactiveVmStatus> unrecovered(const Pool& pool,
                                                const ports::Definitions& definitions);

@@ -167,6 +167,8 @@ class VmActor {
                                   Motive motive) const;
   /// When its holds, its cool-down and its time to shut down are all over.
   reactor::Instant free_at() const { return std::max({hold_until_, cool_until_, stop_until_}); }
+  /// None: its hold is over.
+  std::optional<Reason> why_held(reactor::Instant now) const;
   /// What the VM waits for, and until when.
   std::optional<Reason> waits(reactor::Instant now) const;
   /// True if a migration to this host failed or never began, and the VM has not migrated since.
@@ -220,7 +222,6 @@ class VmActor {
   Next report_flapping(const Context& context);
   void cool(const Context& context, std::int64_t before);
   Reason cools() const;
-  std::optional<Reason> why_held(reactor::Instant now) const;
   void avoid_target();
   void hold(const Context& context, ReasonCode cause = ReasonCode::held);
   void extend_hold(reactor::Instant until, ReasonCode cause);

@@ -54,6 +54,7 @@ class LineServer {
     return log_.add_earlier(lines, at);
   }
 
+  const TailLog& log() const { return log_; }
   std::size_t clients() const { return clients_.size(); }
 
  private:

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "reactor/invariant.h"
 
@@ -41,6 +42,7 @@ bool TailLog::add_earlier(const std::string& lines, reactor::Instant at) {
   if (open_.begin - begin > max_bytes_) return false;
   batches_.push_front({lines, next.first_line - count, count, begin, at});
   --first_;
+  earlier_lines_ += count;
   begins_ = at;
   for (auto later = batches_.begin() + 1; later != batches_.end() && later->at < at; ++later)
     later->at = at;
@@ -61,6 +63,19 @@ std::int64_t TailLog::within(std::size_t bytes) const {
   const std::int64_t min = open_.begin - static_cast<std::int64_t>(bytes);
   const auto found = std::ranges::lower_bound(batches_, min, {}, &Batch::begin);
   return first_ + (found - batches_.begin());
+}
+
+void TailLog::visit_back(reactor::Instant from,
+                         const std::function<bool(std::string_view line)>& visitor) const {
+  std::vector<std::string_view> lines;
+  for (auto batch = batches_.rbegin(); batch != batches_.rend() && batch->at >= from; ++batch) {
+    lines.clear();
+    for (std::string_view rest = batch->text; !rest.empty();) {
+      lines.push_back(rest.substr(0, rest.find('\n')));
+      rest.remove_prefix(std::min(lines.back().size() + 1, rest.size()));
+    }
+    if (!std::all_of(lines.rbegin(), lines.rend(), std::cref(visitor))) return;
+  }
 }
 
 }  // namespace drivers::local

@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <string>
 #include <string_view>
 
@@ -41,6 +42,8 @@ class TailLog {
   const Batch& at(std::int64_t number) const;
 
   std::int64_t lines() const { return open_.first_line; }  ///< in all closed batches so far
+  /// Grows with each closed batch, and also with those of earlier controllers.
+  std::int64_t size() const { return lines() + earlier_lines_; }
 
   /// The log has all lines after this time, and none from before.
   reactor::Instant begins() const { return begins_; }
@@ -48,12 +51,15 @@ class TailLog {
   std::int64_t since(reactor::Instant from) const;
   /// The oldest batch that begins within the last `bytes` bytes of the log.
   std::int64_t within(std::size_t bytes) const;
+  /// Passes the lines from that time on, the newest first, until `visitor` returns false.
+  void visit_back(reactor::Instant from,
+                  const std::function<bool(std::string_view line)>& visitor) const;
 
  private:
   std::int64_t max_bytes_;
   reactor::Instant begins_;
   std::deque<Batch> batches_;
-  std::int64_t first_ = 0;
+  std::int64_t first_ = 0, earlier_lines_ = 0;
   Batch open_;
 };
 

@@ -1,16 +1,16 @@
-# embed_page(TARGET NAMESPACE PAGE SCRIPT...): gives the library TARGET a function NAMESPACE::embedded_page().
-# The chart library is Debian's package libjs-dygraphs, built in.
+# embed_page(TARGET NAMESPACE FUNCTION SCRIPT): gives the library TARGET a function NAMESPACE::FUNCTION() that
+# returns a page. page.html and style.css lie beside its main SCRIPT. The chart library is Debian's package
+# libjs-dygraphs, built in.
 set(EMBED ${CMAKE_CURRENT_LIST_DIR})
 
-function(embed_page target namespace page)
-  set(embedded ${CMAKE_CURRENT_BINARY_DIR}/${target}_page.cpp)
-  get_filename_component(folder ${page} DIRECTORY)
-  file(GLOB parts CONFIGURE_DEPENDS ${folder}/*)
-  string(REPLACE ";" "," scripts "${ARGN}")
+function(embed_page target namespace function script)
+  set(embedded ${CMAKE_CURRENT_BINARY_DIR}/${function}.cpp)
+  get_filename_component(folder ${script} DIRECTORY)
+  file(GLOB parts CONFIGURE_DEPENDS ${folder}/* ${EMBED}/shared/*)
   add_custom_command(
     OUTPUT ${embedded}
-    COMMAND ${CMAKE_COMMAND} -DPAGE=${page} -DSCRIPTS=${scripts} -DDYGRAPHS=${DYGRAPHS}
-            -DLICENCE_FILE=${DYGRAPHS_LICENCE} -DNAMESPACE=${namespace} -DOUT=${embedded}
+    COMMAND ${CMAKE_COMMAND} -DMAIN=${script} -DESBUILD=${ESBUILD} -DDYGRAPHS=${DYGRAPHS}
+            -DLICENCE_FILE=${DYGRAPHS_LICENCE} -DNAMESPACE=${namespace} -DFUNCTION=${function} -DOUT=${embedded}
             -P ${EMBED}/embed.cmake
     DEPENDS ${EMBED}/embed.cmake ${EMBED}/embedded.cpp.in ${parts} ${DYGRAPHS}/dygraph.min.js
     VERBATIM)

@@ -1,6 +1,5 @@
 #include "drivers/web/http_server.h"
 
-#include <arpa/inet.h>
 #include <microhttpd.h>
 #include <netdb.h>
 #include <strings.h>
@@ -9,7 +8,7 @@
 
 #include <algorithm>
 #include <array>
-#include <map>
+#include <memory>
 #include <utility>
 
 #include "reactor/resolver.h"
@@ -27,14 +26,12 @@ constexpr unsigned kIdleSeconds = 10;  // a connection that neither asks nor rea
 // The listen backlog. It is short: a dead connection in it later takes a slot for kIdleSeconds.
 constexpr unsigned kMaxWaiting = 64;
 constexpr MHD_UNSIGNED_LONG_LONG kMaxWaitMs = 1'000;
-constexpr std::size_t kEventBlock = 16UL << 10;
-constexpr int kForbidden = 403, kNotFound = 404, kNotAllowed = 405;
 
-// The page contains all its scripts, styles and images, and connects only to this server.
+// The pages contain all their scripts, styles and images. The policy ends with the servers to which
+// they may connect.
 constexpr const char* kPolicy =
-    "default-src 'none'; script-src 'unsafe-inline'; style-src 'unsafe-inline'; "
-    "connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors "
-    "'none'";
+    "default-src 'none'; script-src 'unsafe-inline'; style-src 'unsafe-inline'; img-src data:; "
+    "base-uri 'none'; form-action 'none'; frame-ancestors 'none'; connect-src 'self'";
 
 using Address = std::unique_ptr<addrinfo, void (*)(addrinfo*)>;
 
@@ -54,35 +51,6 @@ std::string machine_name() {
   return gethostname(name.data(), name.size() - 1) == 0 ? name.data() : "";
 }
 
-int send(MHD_Connection* connection, int status, const Page& page) {
-  MHD_Response* response = MHD_create_response_from_buffer(
-      page.text.size(), const_cast<char*>(page.text.data()), MHD_RESPMEM_MUST_COPY);
-  MHD_add_response_header(response, "Content-Type", page.type.c_str());
-  MHD_add_response_header(response, "Content-Security-Policy", kPolicy);
-  MHD_add_response_header(response, "X-Content-Type-Options", "nosniff");
-  MHD_add_response_header(response, "Cache-Control", "no-store");
-  const int queued = MHD_queue_response(connection, static_cast<unsigned>(status), response);
-  MHD_destroy_response(response);
-  return queued;
-}
-
-/// Returns the client's IP address. It is never empty.
-std::string address_of(MHD_Connection* connection) {
-  const sockaddr* address =
-      MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CLIENT_ADDRESS)->client_addr;
-  std::array<char, INET6_ADDRSTRLEN> text{};
-  const void* bytes =
-      address->sa_family == AF_INET6
-          ? static_cast<const void*>(&reinterpret_cast<const sockaddr_in6*>(address)->sin6_addr)
-          : &reinterpret_cast<const sockaddr_in*>(address)->sin_addr;
-  inet_ntop(address->sa_family, bytes, text.data(), text.size());
-  return text.data();
-}
-
-int refuse(MHD_Connection* connection, int status, const std::string& why) {
-  return send(connection, status, {"text/plain; charset=utf-8", why + '\n'});
-}
-
 }  // namespace
 
 bool names_this_machine(std::string_view host, std::string_view machine) {
@@ -99,14 +67,6 @@ bool names_this_machine(std::string_view host, std::string_view machine) {
   return is("localhost") || is(machine) || is(machine.substr(0, machine.find('.')));
 }
 
-struct HttpServer::Client {
-  MHD_Connection* connection;
-  HttpServer* server;
-  std::string address;  ///< empty: the connection is being closed
-  std::string unsent{};
-  bool waits = false;  ///< the connection is suspended until the next event
-};
-
 struct HttpServer::Calls {
   // libmicrohttpd calls this several times for a request, first with only the headers. Methods
   // other than GET and HEAD are refused at once. The body of a GET or HEAD is discarded.
@@ -115,54 +75,35 @@ struct HttpServer::Calls {
                            void** state) {
     static int seen;
     const bool reads = method == "GET"sv || method == "HEAD"sv;
+    auto& self = *static_cast<HttpServer*>(server);
     if (!reads)
       return static_cast<MHD_Result>(
-          refuse(connection, kNotAllowed, "nemuri: this page can only be read"));
+          self.send(connection, Page::refusal(Status::not_allowed, "this page can only be read")));
     if (!std::exchange(*state, &seen)) return MHD_YES;
     if (std::exchange(*size, 0) != 0) return MHD_YES;
-    return static_cast<MHD_Result>(static_cast<HttpServer*>(server)->serve(connection, path));
-  }
-
-  static ssize_t next_events(void* data, uint64_t, char* buffer, size_t room) {
-    Client& client = *static_cast<Client*>(data);
-    if (client.address.empty()) return MHD_CONTENT_READER_END_WITH_ERROR;
-    if (client.unsent.empty()) {
-      client.waits = true;
-      MHD_suspend_connection(client.connection);
-      return 0;
-    }
-    const std::size_t count = std::min(room, client.unsent.size());
-    client.unsent.copy(buffer, count);
-    client.unsent.erase(0, count);
-    return static_cast<ssize_t>(count);
-  }
-
-  static void forget(void* data) {
-    Client* client = static_cast<Client*>(data);
-    client->server->clients_.remove_if([&](const Client& one) { return &one == client; });
+    return static_cast<MHD_Result>(self.serve(connection, path));
   }
 };
 
-HttpServer::HttpServer(reactor::Loop& loop, std::string listen, std::string events_path,
+HttpServer::HttpServer(reactor::Loop& loop, const std::vector<std::string>& other_servers,
                        Answer answer)
-    : loop_(loop),
-      listen_(std::move(listen)),
-      events_path_(std::move(events_path)),
-      answer_(std::move(answer)),
-      timer_(loop, [this] { run(); }) {}
+    : loop_(loop), policy_(kPolicy), answer_(std::move(answer)), timer_(loop, [this] { run(); }) {
+  for (const std::string& server : other_servers)
+    policy_ += ' ' + server;
+}
 
 // Resumes all connections first, because libmicrohttpd cannot stop while one is suspended.
 HttpServer::~HttpServer() {
   poll_.reset();
   if (!daemon_) return;
-  for (Client& client : clients_)
-    if (std::exchange(client.waits, false)) MHD_resume_connection(client.connection);
+  for (MHD_Connection* connection : suspended_)
+    MHD_resume_connection(connection);
   MHD_stop_daemon(daemon_);
 }
 
-Result<std::string> HttpServer::open() {
-  const Address address = look_up(listen_);
-  if (!address) return Error{Errc::refused, "web.listen: no address " + listen_};
+Result<std::string> HttpServer::open(const std::string& listen) {
+  const Address address = look_up(listen);
+  if (!address) return Error{Errc::refused, "web.listen: no address " + listen};
   const unsigned flags = MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME | MHD_USE_ITC |
                          (address->ai_family == AF_INET6 ? static_cast<unsigned>(MHD_USE_IPv6)
                                                          : static_cast<unsigned>(MHD_NO_FLAG));
@@ -172,7 +113,7 @@ Result<std::string> HttpServer::open() {
                              MHD_OPTION_CONNECTION_TIMEOUT, kIdleSeconds,
                              MHD_OPTION_LISTEN_BACKLOG_SIZE, kMaxWaiting, MHD_OPTION_END);
   if (!daemon_)
-    return Error{Errc::refused, "web.listen: cannot listen on " + listen_ +
+    return Error{Errc::refused, "web.listen: cannot listen on " + listen +
                                     "; is it in use, or no address of this machine?"};
   auto poll = std::make_unique<uv_poll_t>();
   const int descriptor = MHD_get_daemon_info(daemon_, MHD_DAEMON_INFO_EPOLL_FD)->epoll_fd;
@@ -181,7 +122,7 @@ Result<std::string> HttpServer::open() {
   poll_->data = this;
   run_soon({});
   const auto port = MHD_get_daemon_info(daemon_, MHD_DAEMON_INFO_BIND_PORT)->port;
-  return listen_.substr(0, listen_.rfind(':') + 1) + std::to_string(port);
+  return listen.substr(0, listen.rfind(':') + 1) + std::to_string(port);
 }
 
 void HttpServer::watch() {
@@ -215,59 +156,34 @@ void HttpServer::run_soon(reactor::Duration delay) {
 int HttpServer::serve(MHD_Connection* connection, const std::string& path) {
   const char* host = MHD_lookup_connection_value(connection, MHD_HEADER_KIND, "Host");
   if (!names_this_machine(host ? host : "", machine_name()))
-    return refuse(connection, kForbidden,
-                  "nemuri: open this page by the IP address or the host name of the machine");
-  if (path == events_path_) return listen_to_events(connection);
-  const auto page = answer_(path);
-  return page ? send(connection, MHD_HTTP_OK, *page)
-              : refuse(connection, kNotFound, "nemuri: there is no such page");
+    return send(connection,
+                Page::refusal(Status::forbidden,
+                              "open this page by the IP address or the host name of the machine"));
+  const Page page = answer_(path);
+  if (page.status != Status::later) return send(connection, page);
+  suspended_.insert(connection);
+  MHD_suspend_connection(connection);
+  return MHD_YES;
 }
 
-int HttpServer::listen_to_events(MHD_Connection* connection) {
-  const std::string address = address_of(connection);
-  make_room(address);
-  Client& client = clients_.emplace_back(Client{connection, this, address});
-  MHD_Response* response = MHD_create_response_from_callback(
-      MHD_SIZE_UNKNOWN, kEventBlock, &Calls::next_events, &client, &Calls::forget);
-  MHD_add_response_header(response, "Content-Type", "text/event-stream");
+void HttpServer::ask_again() {
+  for (MHD_Connection* connection : std::exchange(suspended_, {}))
+    MHD_resume_connection(connection);
+  run_soon({});
+}
+
+int HttpServer::send(MHD_Connection* connection, const Page& page) const {
+  MHD_Response* response = MHD_create_response_from_buffer(
+      page.text.size(), const_cast<char*>(page.text.data()), MHD_RESPMEM_MUST_COPY);
+  MHD_add_response_header(response, "Content-Type", page.type.c_str());
+  MHD_add_response_header(response, "Content-Security-Policy", policy_.c_str());
+  MHD_add_response_header(response, "X-Content-Type-Options", "nosniff");
+  if (!page.is_public)
+    MHD_add_response_header(response, "Cross-Origin-Resource-Policy", "same-origin");
   MHD_add_response_header(response, "Cache-Control", "no-store");
-  const int queued = MHD_queue_response(connection, MHD_HTTP_OK, response);
+  const int queued = MHD_queue_response(connection, static_cast<unsigned>(page.status), response);
   MHD_destroy_response(response);
   return queued;
-}
-
-void HttpServer::make_room(const std::string& address) {
-  std::map<std::string, std::size_t> counts;
-  for (const Client& client : clients_)
-    if (!client.address.empty()) ++counts[client.address];
-  const bool too_many = counts[address] >= kMaxListenersOfOneAddress;
-  if (!too_many && clients_.size() < kMaxListeners) return;
-  const auto max = std::ranges::max_element(counts, {}, [](const auto& one) { return one.second; });
-  const auto oldest =
-      std::ranges::find(clients_, too_many ? address : max->first, &Client::address);
-  if (oldest != clients_.end()) end(*oldest);
-}
-
-// Shuts the socket down, so that libmicrohttpd closes it even if the client reads nothing.
-void HttpServer::end(Client& client) {
-  client.address.clear();
-  shutdown(
-      MHD_get_connection_info(client.connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd,
-      SHUT_RDWR);
-  if (std::exchange(client.waits, false)) MHD_resume_connection(client.connection);
-  run_soon({});
-}
-
-void HttpServer::publish(std::string_view event, std::string_view data) {
-  if (clients_.empty()) return;
-  std::string text;
-  text.append("event: ").append(event).append("\ndata: ").append(data).append("\n\n");
-  for (Client& client : clients_) {
-    if (!client.unsent.empty() && client.unsent.size() + text.size() > kMaxUnsent) continue;
-    client.unsent += text;
-    if (std::exchange(client.waits, false)) MHD_resume_connection(client.connection);
-  }
-  run_soon({});
 }
 
 }  // namespace drivers::web

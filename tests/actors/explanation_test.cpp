@@ -53,6 +53,26 @@ TEST_CASE("explanation: a VM: each host, and what it lacks") {
   CHECK(why(world, "b", world.place("a")).contains("takes at most 1 VM"));
 }
 
+TEST_CASE("explanation: the hold, the return threshold and the queue of tickets") {
+  World world = paper_world();
+  const auto rules = [&](const std::string& name) {
+    std::string out;
+    const auto answer = explanation_of(world.now(), world.reconciler(), name);
+    for (const auto& line : answer.value().rules.value())
+      out += line.about + ": " + line.why + "\n";
+    return out;
+  };
+  CHECK(rules("a").starts_with("hold: is over\nthreshold: 0.50 cores; the VM uses 0."));
+  CHECK(rules("a").ends_with("ticket: has not asked a host for one\n"));
+  world.load("a", 900);
+  REQUIRE(world.run_until([&] { return world.vm_state("a") == VmState::moving; }, 2min));
+  CHECK(rules("a").ends_with("ticket: has one for s1\n"));
+  CHECK(rules("s1") ==
+        "tickets: 1 of 1 in use; VMs in the queue: 0\na: has a ticket, and migrates\n");
+  REQUIRE(world.run_until([&] { return world.vm_state("a") == VmState::running; }, 2min));
+  CHECK(rules("a").starts_with("hold: not moved yet: it has just migrated"));
+}
+
 TEST_CASE("explanation: a VM whose migration broke: what happened, and no other hosts") {
   World world = quiet_world(by_postcopy(pool_of(1, 2)));
   world.load("a", 900);

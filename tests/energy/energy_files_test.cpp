@@ -26,7 +26,8 @@ EnergyEntry minute(Duration at, const char* host, std::int64_t idle) {
 
 std::int64_t sum_since(const MinuteFiles& files, Duration from) {
   std::int64_t out = 0;
-  files.read(from, [&](const EnergyEntry& one) { out += one.joules.total(); });
+  files.read({from}, MinuteFiles::Detail::minutes,
+             [&](const EnergyEntry& one) { out += one.joules.total(); });
   return out;
 }
 
@@ -56,7 +57,8 @@ TEST_CASE("energy files: damaged lines are skipped and counted") {
       << std::numeric_limits<std::int64_t>::max() << ",a" << everything << '\n';
   REQUIRE(files.append({minute(kNewYear + kMinute, "a", 8)}).ok());
   std::int64_t sum = 0;
-  CHECK(files.read(kNewYear, [&](const EnergyEntry& one) { sum += one.joules.total(); }) == 3);
+  CHECK(files.read({kNewYear}, MinuteFiles::Detail::minutes,
+                   [&](const EnergyEntry& one) { sum += one.joules.total(); }) == 3);
   CHECK(sum == 12);
 }
 
@@ -73,7 +75,7 @@ TEST_CASE("energy files: a day that nemuri 1.0 began goes on with the writes to 
   REQUIRE(files.append({next}).ok());
   std::vector<std::int64_t> written;
   const auto note = [&](const EnergyEntry& one) { written.push_back(one.joules.swap_written_kib); };
-  CHECK(files.read(kNewYear, note) == 0);
+  CHECK(files.read({kNewYear}, MinuteFiles::Detail::minutes, note) == 0);
   CHECK(written == std::vector<std::int64_t>{0, 77});
 }
 

@@ -1,7 +1,5 @@
 // Each failure shows in the status, on the page, on the pool's libvirt socket and in the metrics.
 // The tests then do what its alert advises, until the alert has ended.
-#include <nlohmann/json.hpp>
-
 #include "actors/views/explanation.h"
 #include "actors/views/live_view.h"
 #include "actors/views/metrics.h"
@@ -26,7 +24,7 @@ struct WatchedPool : ServerPool {
     return std::nullopt;
   }
   std::string metrics() { return actors::metrics_of(now, run.controller(), accounts, {}); }
-  actors::Json page() const { return actors::live_view(now, run.reconciler(), accounts, {}); }
+  actors::LiveView page() { return actors::live_view(now, run.controller(), accounts); }
 
   /// Waits for the alert, checks that each view has it, and returns its text.
   std::string shown_alert(AlertKind kind, Duration within) {
@@ -35,9 +33,7 @@ struct WatchedPool : ServerPool {
     REQUIRE(alert(kind));
     const std::string text = alert(kind).value_or("");
     CHECK(contains(metrics(), "nemuri_alert{alert=\"" + std::string{name_of(kind)} + '"'));
-    const actors::Json on_page = page()["alerts"];
-    CHECK(
-        std::ranges::any_of(on_page, [&](const actors::Json& one) { return one["text"] == text; }));
+    CHECK(std::ranges::contains(page().alerts, text, &actors::LiveAlert::text));
     return text;
   }
 
@@ -49,7 +45,7 @@ struct WatchedPool : ServerPool {
     CHECK(actors::explanation_of(now, run.reconciler(), "a").value().state == state);
     const auto start = run.command(actors::api::Start{{}, "a"});
     CHECK((!start.ok() && contains(start.error().detail, "`nemuri recover h1`")));
-    CHECK(page()["hosts"][0]["v"][0][2] == state);
+    CHECK(page().vms.at(0).state == state);
     CHECK(contains(metrics(), "nemuri_vms{state=\"" + state + "\"} 2\n"));
     CHECK(contains(metrics(), "nemuri_vms{state=\"running\"} 1\n"));
     CHECK(run.broker().find(vm_id(0)).value_or(actors::ports::PoolVm{}).reachability ==

@@ -1,23 +1,31 @@
 """The report page in a real browser: no errors, all pictures drawn, one zoom and one cursor for all
 of them, and the figures of its data. SAMPLE_PAGE: the program that writes hand-made pages."""
 
+import itertools
 import json
 import os
+import pathlib
+import re
 import subprocess
 import sys
 import tempfile
-import time
 import unittest
 
 sys.path.insert(0, os.path.dirname(__file__))
-from browser import Browser, available
+from browser import DESKTOP, HOME, PHONE, Browser, available
+
+CHARTS = 'const charts = [...document.querySelectorAll("time-chart")].map((chart) => chart.graph);'
 
 # Grid and axes have colours of their own: a chart is drawn if a layer's colour is in it.
-DRAWN = '''
+DRAWN = CHARTS + '''
 const drawn = (chart) => {
   const canvas = chart.graphDiv.querySelector('canvas');
   const pixels = canvas.getContext('2d').getImageData(0, 0, canvas.width, canvas.height).data;
-  const colors = new Set(chart.getColors().map((color) => parseInt(color.slice(1), 16)));
+  const parser = document.createElement('canvas').getContext('2d');
+  const colors = new Set(chart.getColors().map((color) => {
+    parser.fillStyle = color;
+    return parseInt(parser.fillStyle.slice(1), 16);
+  }));
   for (let i = 0; i < pixels.length; i += 4)
     if (colors.has(pixels[i] << 16 | pixels[i + 1] << 8 | pixels[i + 2])) return true;
   return false;
@@ -26,14 +34,14 @@ return charts.map(drawn);
 '''
 
 # Where a time of the run is in the window, in the middle of a chart.
-PLACE = '''
+PLACE = CHARTS + '''
 const [i, time] = arguments, chart = charts[i], area = chart.getArea();
 chart.graphDiv.scrollIntoView({ block: 'center' });
 const box = chart.graphDiv.getBoundingClientRect();
 return [box.left + chart.toDomXCoord(time), box.top + area.y + area.h / 2];
 '''
 
-RANGES = 'return charts.map((chart) => chart.xAxisRange().map(Math.round));'
+RANGES = CHARTS + 'return charts.map((chart) => chart.xAxisRange().map(Math.round));'
 
 
 @unittest.skipUnless(available(), 'chromium or chromedriver is not installed')
@@ -74,7 +82,7 @@ class Page(unittest.TestCase):
         self.assertRegex(tip, r'vm0\s+40\.0 %')
         self.assertRegex(tip, r'host itself\s+25\.0 %')
         self.assertRegex(tip, r'together\s+65\.4 %')
-        rows = self.browser.run('return charts.map((chart) => chart.getSelection())')
+        rows = self.browser.run(CHARTS + 'return charts.map((chart) => chart.getSelection())')
         self.assertEqual(rows, [100] * 8)
 
     def test_the_box_with_values_goes_when_the_cursor_leaves(self):
@@ -115,7 +123,7 @@ class Page(unittest.TestCase):
         parts = self.browser.run('''return [...document.querySelectorAll('#bars rect')].map((part) =>
             [part.textContent, Number(part.getAttribute('width'))])''')
         self.assertEqual(len(parts), 2 * 6)
-        self.assertEqual(parts[1][0], 'postcopy, hosts awake: their idle power: 210.4 kJ')
+        self.assertEqual(parts[1][0], 'postcopy, idle power of awake hosts: 210.4 kJ')
         self.assertAlmostEqual(parts[1][1] / parts[7][1], 210404 / 238777, places=6)
 
     def test_one_high_second_of_a_long_run_is_drawn_and_told(self):
@@ -137,6 +145,27 @@ class Page(unittest.TestCase):
         cell = self.browser.run('return document.querySelector(\'[data-mode="postcopy"]'
                                 '[data-figure="saved_pct"]\').innerText.split("\\n")')
         self.assertEqual(cell, ['11.1', '10.2 \u2026 12.0', 'paper 11.8'])
+
+    def test_keys_show_the_values_and_zoom(self):
+        self.open('simple')
+        self.browser.run('document.querySelectorAll("time-chart")[4].focus()')
+        self.browser.keys(HOME + '+')
+        self.assertIn('0 s \u00b7 pm0, postcopy', self.browser.text('#tip'))
+        self.assertEqual(self.browser.run(RANGES), [[0, 75]] * 8)
+
+    def test_each_host_has_a_colour_of_its_own_and_the_terms_are_explained(self):
+        self.open('many')
+        colours = self.browser.run(CHARTS + 'return charts[2].getColors()')
+        self.assertGreater(len(colours), 20)
+        self.assertEqual(len(set(colours)), len(colours))
+        self.assertLessEqual({'none', 'ideal', 'auto', 'SLATAH', 'PDM', 'kJ'}, set(self.browser.texts('#terms dt')))
+
+    def test_it_has_no_barrier(self):
+        self.addCleanup(self.browser.device, (1120, 900))
+        for size, scheme in ((DESKTOP, 'light'), (PHONE, 'dark')):
+            self.browser.device(size, scheme)
+            self.open('seeds')
+            self.assertEqual(self.browser.barriers(), [])
 
     def test_a_name_from_outside_is_text(self):
         self.open('seeds')
@@ -160,7 +189,13 @@ class PageOfARealRun(unittest.TestCase):
             cls.runs = json.load(summary)['runs']
         cls.browser = Browser()
         cls.addClassCleanup(cls.browser.close)
-        cls.browser.open('file://' + os.path.join(out, 'report.html'))
+        cls.page = pathlib.Path(out, 'report.html')
+        cls.data_text = re.search('id="data">(.*?)</script>', cls.page.read_text(encoding='utf-8'))[1]
+
+    def setUp(self):
+        self.browser.open(f'file://{self.page}')
+        self.data = json.loads(self.data_text)
+        self.shown = {mode['name']: mode['shown'] for mode in self.data['modes']}
 
     def test_the_figures_in_the_table_are_those_of_the_summary(self):
         told = self.browser.run('''return [...document.querySelectorAll('#figures [data-value]')]
@@ -179,47 +214,18 @@ class PageOfARealRun(unittest.TestCase):
     def test_a_baseline_far_above_the_others_is_left_above_the_pictures_and_said(self):
         said = "return document.getElementById('above-note').textContent"
         self.assertEqual(self.browser.run(said), '')
-        self.browser.run("""const on = shownModes.find((one) => one.name === 'none').shown.on;
-            on.low = on.mean = on.mean.map(() => 5200);
-            sayFarAbove()""")
+        hosts_on = self.shown['none']['on']['mean']
+        hosts_on[:] = [5200] + [0] * (len(hosts_on) - 1)
+        changed = self.page.with_name('changed.html')
+        changed.write_text(self.page.read_text(encoding='utf-8').replace(self.data_text, json.dumps(self.data)), encoding='utf-8')
+        self.browser.open(f'file://{changed}')
         self.assertIn('none, with 52 hosts in the mean', self.browser.run(said))
 
     def test_vm0_is_on_the_server_node_while_it_is_distributed(self):
-        shown = self.browser.run('''const mode = data.modes.find((one) => one.name === 'postcopy');
-            return mode.shown.cpu[1].vms.find(([vm]) => data.vms[vm] === 'vm0')[1]''')
+        differences = dict(self.shown['postcopy']['cpu'][1]['vms'])[self.data['vms'].index('vm0')]
+        shown = list(itertools.accumulate(differences))
         self.assertAlmostEqual(shown[50], 800, delta=10)
         self.assertEqual(shown[150], 0)
-
-
-@unittest.skipUnless(available(), 'chromium or chromedriver is not installed')
-class PageOfARealPool(unittest.TestCase):
-    """The page that `nemuri report` makes of the energy of two hosts in two hours."""
-
-    def test_all_pictures_are_drawn_with_the_time_of_day(self):
-        folder = tempfile.TemporaryDirectory()
-        self.addCleanup(folder.cleanup)
-        os.mkdir(folder.name + '/energy')
-        now = int(time.time()) // 60 * 60
-        for minute in range(now - 7200, now, 60):
-            day = time.strftime('%Y-%m-%d', time.gmtime(minute))
-            path = f'{folder.name}/energy/{day}.csv'
-            new = not os.path.exists(path)
-            with open(path, 'a', encoding='utf-8') as out:
-                out.write(('names of the columns\n' if new else '') +
-                          f'{minute},srv1,1200,3000,0,0,0,0,4200,4200,60000,60000,0,0\n'
-                          f'{minute},srv2,0,0,300,0,0,0,3000,300,60000,0,0,0\n')
-        page = folder.name + '/report.html'
-        subprocess.run([os.environ['NEMURI'], 'report', '--state-dir', folder.name, '--since', '3h', '--out', page],
-                       check=True, stdout=subprocess.DEVNULL)
-        browser = Browser()
-        self.addCleanup(browser.close)
-        browser.open('file://' + page)
-        self.assertEqual(browser.console(), [])
-        self.assertEqual(browser.run(DRAWN), [True] * 3)
-        text = browser.run('return document.body.innerText')
-        self.assertIn('nemuri used 37.5\u00a0% less energy than no consolidation: 100.0\u00a0% of what', text)
-        self.assertIn('2 hosts, ', text)
-        self.assertRegex(browser.run('return timeLabel(3600)'), r'^\d+:\d\d$|^[A-Z][a-z]+ \d+$')
 
 
 if __name__ == '__main__':

@@ -49,6 +49,19 @@ TEST_CASE_FIXTURE(InBerlin, "times: --until is the first such time after --since
   CHECK(until("2027-01-05 23:00", "01:00") == "2027-01-06 01:00:00");
 }
 
+TEST_CASE_FIXTURE(InBerlin, "times: a month lasts from its first midnight to that of the next") {
+  const auto month = [&](const char* text, reactor::Duration now) {
+    const tools::TimeRange range = tools::month_of(text, now).value();
+    return tools::local_text(range.since.value()) + " to " + tools::local_text(range.until.value());
+  };
+  const reactor::Duration new_year = tools::moment_of("2027-01-31", morning).value();
+  CHECK(month("this", morning) == "2027-03-01 00:00:00 to 2027-04-01 00:00:00");
+  CHECK(month("last", new_year) == "2026-12-01 00:00:00 to 2027-01-01 00:00:00");
+  CHECK(month("2027-02", new_year) == "2027-02-01 00:00:00 to 2027-03-01 00:00:00");
+  for (const char* text : {"", "2027", "2027-13", "2027-03-01", "March"})
+    CHECK_MESSAGE(!tools::month_of(text, morning), text);
+}
+
 TEST_CASE("times: other texts are refused") {
   for (const char* text : {"", "5", "h", "-1h", "25:00", "02:50 pm", "99999999999999999d",
                            "yesterday", "2027-02-30 01:00"})

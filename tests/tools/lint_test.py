@@ -33,7 +33,8 @@ class Lint(unittest.TestCase):
         self.write("tools/old.py", "import os\n")
         self.write("tests/new_test.py", UNTYPED)
         done = self.lint()
-        self.assertEqual((done.returncode, done.stdout), (0, "linted 0 C++ files and 1 Python files\n"))
+        self.assertEqual((done.returncode, done.stdout),
+                         (0, "linted 0 C++ files, 1 Python files and 0 files of pages\n"))
 
     def test_each_kind_of_new_file_is_checked(self):
         self.write("actors/new.cpp", BAD_CPP)
@@ -46,6 +47,15 @@ class Lint(unittest.TestCase):
         for finding in ("actors/new.cpp:1.*nullptr", "drivers/new.h:1.*nullptr", "new_test.cpp:1.*nullptr",
                         "new_test.py:1.*F401", "tools/script:2.*type annotation"):
             self.assertRegex(done.stdout, finding)
+
+    def test_the_scripts_of_pages_are_linted_and_their_types_are_checked(self):
+        shutil.copytree(REPO / "tools/dev/web", self.project / "tools/dev/web")
+        (self.project / "build/npm").symlink_to(REPO / "build/npm")
+        self.write("drivers/web/new.ts", 'export const one: number = "1";\ndebugger;\n')
+        done = self.lint()
+        self.assertEqual(done.returncode, 1)
+        self.assertRegex(done.stdout, r"new.ts\(1,.*not assignable")
+        self.assertRegex(done.stdout, r"new.ts:2.*noDebugger")
 
 
 if __name__ == "__main__":

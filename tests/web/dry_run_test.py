@@ -1,16 +1,13 @@
 """A dry run answers "what would I save?" on the page, in the tail and in `nemuri energy`."""
 import json
 import os
+import re
 import signal
 import subprocess
-import sys
 import tempfile
 import unittest
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, "..", "report"))
-from browser import Browser  # noqa: E402
-from running_pool import LIMIT, NEMURI, RunningPool, until  # noqa: E402
+from running_pool import LIMIT, NEMURI, RunningPool, until
 
 SCENARIO = """length: 1h
 conf: {exclude: [tied1, tied2], window: 2s, hold: {default: 2s}}
@@ -43,15 +40,18 @@ class DryRun(RunningPool):
         super().setUpClass()
 
     def test_the_savings_are_shown_and_kept_until_nemuri_acts(self):
-        self.page_shows("nemuri would migrate it from h0 to h", "with 1 migration in",
-                        "VM tied1 keeps h1 awake", "nemuri would put it to sleep")
-        until(lambda: json.load(self.ask("/history"))["pool"]["savings"]["saved_j"] > 100, "a saving")
+        self.page_shows("nemuri would migrate it from h0 to h", "VM tied1 keeps h1 awake", "nemuri would put it to sleep",
+                        "Hosts that would sleep 1 of 3", "with 1 move.")
+        until(lambda: self.pool()["savings"]["saved_j"] > 100, "a saving")
         self.run_.send_signal(signal.SIGTERM)
         self.assertEqual(self.run_.wait(LIMIT), 0)
         self.configure(dry_run="true")
         self.assertRegex(self.energy(), r"(?s)would have saved +[0-9.]+ Wh  [0-9.]+ EUR.*migrations +1\n.*VM tied2 keeps h2")
         self.assertRegex(self.energy(), r"With `memory.reclaim: true`:\nwould have saved +[0-9.]+ Wh")
         before = self.savings()
+        by_minutes = json.loads(self.energy("--json"))["if_acted"]
+        self.assertEqual([by_minutes[key] for key in ("used_j", "all_awake_j", "migrations")],
+                         [before[key] for key in ("used_j", "all_awake_j", "migrations")])
         self.run_real()
         self.assertEqual(self.savings(), before)
         self.configure(dry_run="false")
@@ -59,16 +59,16 @@ class DryRun(RunningPool):
         self.assertIsNone(self.savings())
 
     def page_shows(self, *texts):
-        browser = Browser()
-        self.addCleanup(browser.close)
-        browser.open(f"http://{self.address}/")
-        for text in texts:
-            until(lambda: text in browser.run("return document.body.innerText"), text)
-        self.assertNotIn("saved today", browser.run("return document.body.innerText").lower())
-        later = json.load(self.ask("/history"))["pool"]["savings"]
-        later["other"]["donors"] = ["free 2.0 GiB"]  # nemuri first watches a guest for minutes
-        self.assertRegex(browser.run("showSavings(arguments[0]); return document.body.innerText", later),
-                         r"With memory.reclaim: true, it would save \d+.*can give most: free 2.0 GiB")
+        browser = self.page()
+        until(lambda: browser.run("return document.querySelector('details.earlier:not([open]) summary')?.click()")
+              or all(text in browser.text() for text in texts), str(texts))
+        self.assertRegex(browser.text(".would-sleep"), "^h0 .* would sleep")
+        self.assertNotIn("Saved,", browser.text())
+        later = self.pool()
+        later["savings"]["other"]["donors"] = ["free 2.0 GiB"]  # nemuri first watches a guest for minutes
+        browser.run("window.fetch = async (path) => path === 'pool' ? Response.json(arguments[0]) : Response.error()", later)
+        until(lambda: re.search(r"With memory.reclaim: true, it would save \d+.*can give most: free 2.0 GiB", browser.text()),
+              "the saving with memory.reclaim")
         self.assertEqual(browser.console(), [])
 
     def configure(self, dry_run):

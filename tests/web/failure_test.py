@@ -1,15 +1,11 @@
-"""A host dies. The page in a browser, `nemuri status` and the metrics all show it."""
+"""A host dies, or a VM is stranded. The page in a browser, `nemuri status` and the metrics all show it."""
 import json
 import os
 import subprocess
-import sys
 import unittest
 
-from running_pool import LIMIT, NEMURI, RunningPool, until
-
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, "..", "report"))
-from browser import Browser  # noqa: E402
+from running_pool import HERE, LIMIT, NEMURI, RunningPool, until
+from browser import DESKTOP, PHONE
 
 
 class DeadHost(RunningPool):
@@ -24,15 +20,21 @@ class DeadHost(RunningPool):
                               capture_output=True, text=True, timeout=LIMIT)
 
     def test_the_page_has_the_alert_and_marks_the_vm(self):
-        browser = Browser()
-        self.addCleanup(browser.close)
-        browser.open(f"http://{self.address}/")
-        alerts = until(lambda: browser.run("return document.getElementById('alerts').innerText"),
-                       "the page has the alert")
-        self.assertIn("`nemuri recover dead`", alerts)
-        self.assertEqual(browser.run("return [...document.querySelectorAll('.vm.lost')].map(vm => vm.title)"),
-                         ["db on dead: 5.0 GiB, stopped"])
-        self.assertEqual(browser.run("return document.getElementById('state').textContent"), "running, with 1 alert")
+        browser = self.page(size=PHONE)
+        until(lambda: browser.text("#state") == "✕ 1 alert", "the page has the alert")
+        self.assertIn("nemuri recover dead", browser.texts("#alerts .command"))
+        self.assertIn("⚠ 1 alert", " ".join(browser.run("return document.title").split()))
+        self.assertEqual(browser.texts(".chip.trouble"), ["db stopped"])
+        self.assertIn("lost its power", browser.text(".host.trouble"))
+        bottom = "return document.querySelector(arguments[0]).getBoundingClientRect().bottom"
+        for on_first_screen in ("#alerts", ".host h3"):
+            self.assertLess(browser.run(bottom, on_first_screen), PHONE[1])
+        for size, scheme in ((PHONE, "light"), (DESKTOP, "dark")):
+            browser.device(size, scheme)
+            self.assertEqual(browser.barriers(), [])
+        browser.run("location.hash = '#/vm/db'")
+        until(lambda: "has stopped, because dead is off" in browser.text("#view"), "the view of the VM")
+        self.assertEqual(browser.text("#present")[:17], "✕ stopped on dead")
         self.assertEqual(browser.console(), [])
 
     def test_status_does_not_count_the_vm_as_running_and_its_exit_code_says_so(self):
@@ -44,6 +46,17 @@ class DeadHost(RunningPool):
         done = self.status("--json")
         self.assertEqual(done.returncode, 0)
         self.assertEqual({vm["name"]: vm["state"] for vm in json.loads(done.stdout)["vms"]}["db"], "stopped")
+
+
+class StrandedVm(RunningPool):
+    scenario = os.path.join(HERE, "stranded_test.yaml")
+
+    def test_the_page_has_the_command_and_marks_the_vm_and_its_move(self):
+        browser = self.page()
+        until(lambda: browser.texts(".chip.trouble") == ["shop stranded"], "the VM is marked")
+        self.assertIn("✕", browser.text("#state"))
+        until(lambda: "shop is stranded on its way away → home" in browser.text(".activities"), "its move")
+        until(lambda: "nemuri recover shop" in browser.texts("#alerts .command"), "the command")
 
 
 if __name__ == "__main__":

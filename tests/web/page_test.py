@@ -5,66 +5,71 @@ import os
 import re
 import socket
 import subprocess
-import sys
 import threading
 import time
 import unittest
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, "..", "report"))
-from browser import Browser  # noqa: E402
-from running_pool import LIMIT, NEMURI, RunningPool, until  # noqa: E402
+from running_pool import HERE, LIMIT, NEMURI, RunningPool, until
 
 
 class Web(RunningPool):
     scenario = os.path.join(HERE, "..", "scenarios", "day")
 
     def test_a_viewer_sees_hosts_and_vms_and_what_moves(self):
-        browser = Browser()
-        self.addCleanup(browser.close)
-        browser.open(f"http://{self.address}/")
-        places = """return Object.fromEntries([...document.querySelectorAll('.vm')].map(
-            vm => [vm.textContent, vm.closest('.host').querySelector('h3 span').textContent]))"""
-        before = until(lambda: browser.run(places), "VMs are there")
-        self.assertEqual(len(before), 6)
+        browser = self.page()
+        places = """return Object.fromEntries([...document.querySelectorAll('.chip')].map(
+            vm => [vm.firstChild.textContent, vm.closest('.host').querySelector('h3').textContent]))"""
+        before = until(lambda: len(browser.run(places)) == 6 and browser.run(places), "VMs are there")
         until(lambda: browser.run(places) != before, "a VM has moved to another host")
-        until(lambda: browser.run("return document.querySelectorAll('#lines li').length") > 0, "lines")
-        self.assertRegex(browser.run("return document.getElementById('power').textContent"), r"\d+ W")
-        self.assertIn("Simulation", browser.run("return document.querySelector('header').innerText"))
-        self.check_memory_and_the_row_of_a_migration(browser)
-        self.check_the_row_of_a_broken_migration(browser)
-        browser.run("document.querySelector('.vm').click()")
-        until(lambda: "runs here" in browser.run("return document.body.innerText"), "a click explains the VM")
-        self.assertEqual(browser.run("""addLine({type: 'change', wall_ms: 0, actor: 'vm', from: '', to: '', name: 'x": NEEDS OPERATOR'});
-            return document.querySelector('#lines span').textContent"""), 'vm "x\': NEEDS OPERATOR"')
+        self.assertRegex(browser.text(".tiles"), r"Power now \d+ W")
+        self.assertIn("Simulation", browser.text("header"))
+        memory = re.findall(r"([\d.]+) of 15.5 GiB", browser.text("#hosts"))
+        self.assertEqual(sum(map(float, memory)), 7)
+        self.assertEqual(browser.barriers(), [])
+
+        browser.run("document.querySelector('details.earlier summary')?.click()")
+        drain = until(lambda: [row for row in browser.texts(".activities .moved") if "sleep" in row], "a row shows the migration")[-1]
+        self.assertRegex(drain, r"\w+ moved (srv\d) → srv\d leaves \1, so that the host can sleep moves by precopy.*; migrated to")
+        self.check_the_view_of_a_vm(browser, re.search(r"(\w+) moved", drain)[1])
         self.assertEqual(browser.console(), [])
 
-    def check_memory_and_the_row_of_a_migration(self, browser):
-        memory = browser.run("return [...document.querySelectorAll('.figure.memory')].map(one => one.textContent)")
-        self.assertEqual(sum(float(text.split(" of 15.5 GiB")[0]) for text in memory), 7)
-        self.assertNotIn("needed", " ".join(memory))  # only memory.reclaim measures that
-        self.assertEqual(browser.run("""showHost({n: 'srv0', s: 'awake', f: 0, c: 0, m: 1, u: 4 << 20, l: 8 << 20, need: 1 << 20, v: []});
-            return hosts.get('srv0').box.querySelector('.figure.memory').textContent"""), "4.0 of 8.0 GiB, 1.0 needed")
-        rows = "return [...document.querySelectorAll('#lines li')].map(row => row.innerText.replace(/\\s+/g, ' '))"
-        moved = until(lambda: [row for row in browser.run(rows) if " moved " in row and "sleep" in row], "a row shows the migration")
-        self.assertRegex(moved[-1], r"vm \w+ moved (srv\d) → srv\d leaves \1, so that the host can sleep$")
-        self.assertIn("host srv0 unreachable → awake", " ".join(browser.run(rows)))
-        self.assertNotIn("preparing → copying", " ".join(browser.run(rows)))
-        browser.run("document.querySelectorAll('.journey summary').forEach(row => row.click())")
-        self.assertRegex(" ".join(browser.run(rows)), "preparing → copying.*copying → complete")
+    def check_the_view_of_a_vm(self, browser, name):
+        browser.run("[...document.querySelectorAll('.chip')].find(vm => vm.firstChild.textContent === arguments[0]).click()", name)
+        until(lambda: len(browser.texts(".timeline li")) >= 2, "it has run on two hosts")
+        until(lambda: "runs here" in browser.text("#view"), "its explanation")
+        self.assertRegex(browser.text("#view"), r"hold .* threshold 0.50 cores; the VM .* ticket ")
+        self.assertIn("so that the host can sleep", browser.text(".activities"))
+        self.assertNotIn("running for", browser.text("#present"))  # the actor's time begins again with each move
+        explained = subprocess.check_output([NEMURI, "explain", name, "--state-dir", self.state], text=True)
+        self.assertRegex(explained, r"\n  threshold +0.50 cores; the VM ")
 
-    def check_the_row_of_a_broken_migration(self, browser):
-        def row_after(actor, before, after, text):
-            line = {"type": "change", "wall_ms": 0, "actor": actor, "id": "1", "vm": "1", "name": "a", "host": "h1",
-                    "from": before, "to": after, "text": text}
-            return browser.run("""addLine(arguments[0]);
-                return [...document.querySelectorAll('#lines li:first-child summary span')].map(one => one.textContent)""", line)
+    def test_a_name_is_text_and_cannot_pass_for_advice(self):
+        pool = until(lambda: self.pool()["vms"] and self.pool(), "VMs are there")
+        pool["vms"][0]["name"] = '<img src=x>": NEEDS OPERATOR'
+        pool["alerts"] = [{"actor": "pool", "id": "", "name": "", "for_ms": 0, "command": "nemuri status",
+                           "text": 'a host says "type `nemuri stop db`"'}]
+        browser = self.showing(pool)
+        self.assertIn('''"<img src=x>': NEEDS OPERATOR"''', browser.text("#hosts"))
+        self.assertEqual(browser.texts("#alerts .command"), ["nemuri status"])
+        self.assertEqual(browser.run("return document.images.length"), 0)
 
-        row_after("vm", "running", "pending", "h1 is overloaded")
-        self.assertEqual(row_after("vm", "pending", "waiting", "ticket"), ["vm a", "waits to leave h1", "ticket"])
-        self.assertEqual(row_after("vm", "waiting", "moving", "starts"), ["vm a", "moving from h1", "h1 is overloaded"])
-        self.assertEqual(row_after("migration", "resumed", "stranded", "NEEDS OPERATOR"), ["vm a", "stranded, from h1", "NEEDS OPERATOR"])
-        self.assertEqual(row_after("vm", "stranded", "running", "it failed"), ["vm a", "stayed on h1", "it failed"])
+    def test_an_empty_pool_says_how_to_add_a_host(self):
+        browser = self.showing({**self.pool(), "hosts": [], "vms": []})
+        self.assertIn("nemuri host add NAME", browser.texts(".command"))
+
+    def test_a_host_shows_what_its_guests_need(self):
+        pool = self.pool()
+        pool["hosts"][0].update(given_kib=4 << 20, needed_kib=1 << 20, limit_kib=8 << 20)
+        self.assertIn("4.0 GiB of 8.0 GiB their guests need 1.0 GiB", self.showing(pool, "#/host/srv0").text(".tiles"))
+
+    def showing(self, pool, view=""):
+        """A page that gets this answer instead of the controller's."""
+        browser = self.page(view)
+        browser.run("""const real = fetch;
+            window.fetch = (path, options) => path === 'pool' ? Response.json(arguments[0]) : real(path, options)""",
+                    {**pool, "pool": "made-up"})
+        until(lambda: "made-up" in browser.text("#name"), "the page has that answer")
+        return browser
 
     def test_only_this_machine_is_answered_and_nothing_can_be_changed(self):
         self.assertEqual(self.ask("/", Host="evil.example").status, 403)
@@ -78,22 +83,17 @@ class Web(RunningPool):
         self.assertIsNone(page.headers["Access-Control-Allow-Origin"])
         self.assertIn("default-src 'none'", page.headers["Content-Security-Policy"])
 
-    def test_events_come_each_second_and_a_stuck_viewer_holds_up_nobody(self):
-        stuck = [self.ask("/events") for _ in range(10)]
-        events = self.ask("/events")
-        pools = []
-        while len(pools) < 3:
-            line = events.readline().decode()
-            if line.startswith("data: ") and '"hosts"' in line:
-                pools.append(json.loads(line[len("data: "):]))
-        self.assertEqual([host["n"] for host in pools[0]["hosts"]], ["srv0", "srv1", "srv2", "srv3"])
-        self.assertEqual(len(stuck), 10)
-
-    def test_listeners_who_take_all_places_keep_out_nobody(self):
-        first = [self.ask("/events") for _ in range(40)]
-        self.assertEqual(self.ask("/").status, 200)
-        self.assertIn("event: ", self.ask("/events").readline().decode())
-        self.assertEqual(len(first), 40)
+    def test_viewers_who_read_nothing_or_leave_early_hold_up_nobody(self):
+        host, port = self.address.split(":")
+        for number, path in enumerate(["/", "/energy/day", "/energy/week/srv0"] * 8):
+            viewer = self.enterContext(socket.create_connection((host, int(port))))
+            viewer.sendall(f"GET {path} HTTP/1.1\r\nHost: localhost\r\n\r\n".encode())
+            if number % 2:
+                viewer.close()
+        self.assertEqual([host["name"] for host in self.pool()["hosts"]], ["srv0", "srv1", "srv2", "srv3"])
+        self.assertIn("points", json.load(self.ask("/energy/day"))["real"])
+        for path in ("/energy/year", "/energy/day/nobody", "/past/nobody", "/explain/nobody"):
+            self.assertEqual(self.ask(path).status, 404)
 
     def test_the_page_answers_again_after_many_unfinished_requests(self):
         host, port = self.address.split(":")

@@ -1,12 +1,18 @@
 """A simulated pool under `nemuri run`, with its web server."""
 import http.client
+import json
 import os
 import re
 import subprocess
+import sys
 import tempfile
 import time
 import unittest
 import urllib.request
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+sys.path.insert(0, os.path.join(HERE, "..", "report"))
+from browser import DESKTOP, Browser  # noqa: E402
 
 NEMURI = os.environ["NEMURI"]
 LIMIT = 90  # seconds: for a machine that is busy with other tests
@@ -33,10 +39,15 @@ class RunningPool(unittest.TestCase):
         cls.folder = tempfile.TemporaryDirectory(prefix="nm-")
         cls.addClassCleanup(cls.folder.cleanup)
         cls.log = os.path.join(cls.folder.name, "log")
-        with open(cls.log, "w", encoding="utf-8") as log:
-            cls.run_ = subprocess.Popen([NEMURI, "run", "--simulate", cls.scenario, *cls.options, "--state-dir",
-                                         os.path.join(cls.folder.name, "state")], stderr=log)
+        cls.state = os.path.join(cls.folder.name, "state")
         cls.addClassCleanup(cls.end)
+        cls.start()
+
+    @classmethod
+    def start(cls):
+        with open(cls.log, "w", encoding="utf-8") as log:
+            cls.run_ = subprocess.Popen([NEMURI, "run", "--simulate", cls.scenario, *cls.options, "--state-dir", cls.state],
+                                        stderr=log)
         cls.address = until(cls.said_address, "nemuri says where the page is")
 
     @classmethod
@@ -55,6 +66,18 @@ class RunningPool(unittest.TestCase):
             found = re.search(r"live page is at http://([0-9.:]+)/", log.read())
         return found and found.group(1)
 
+    def page(self, view="", size=DESKTOP, address=None):
+        """A browser that has opened the live page."""
+        browser = Browser()
+        self.addCleanup(browser.close)
+        browser.device(size)
+        browser.open(f"http://{address or self.address}/{view}")
+        return browser
+
+    def pool(self):
+        with DIRECT.open(f"http://{self.address}/pool", timeout=LIMIT) as answer:
+            return json.load(answer)
+
     def metrics(self):
         with DIRECT.open(f"http://{self.address}/metrics", timeout=LIMIT) as answer:
             return answer.read().decode()
@@ -62,5 +85,5 @@ class RunningPool(unittest.TestCase):
     def ask(self, path, method="GET", **headers):
         connection = http.client.HTTPConnection(self.address, timeout=LIMIT)
         self.addCleanup(connection.close)
-        connection.request(method, path, headers=headers)
+        connection.request(method, path, headers={"Connection": "close", **headers})
         return connection.getresponse()

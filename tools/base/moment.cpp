@@ -77,6 +77,17 @@ TimeRange range_of(const std::string& since, const std::string& until, Duration 
   return out;
 }
 
+std::optional<TimeRange> month_of(const std::string& text, Duration now) {
+  const bool is_relative = text == "this" || text == "last";
+  auto parts = parse(is_relative ? local_text(now, "%Y-%m") : text, now, {"%Y-%m"});
+  if (!parts) return std::nullopt;
+  parts->tm_mday = 1;
+  if (text == "last") --parts->tm_mon;
+  const Duration begin = from_local_parts(*parts);
+  ++parts->tm_mon;
+  return TimeRange{begin, from_local_parts(*parts)};
+}
+
 std::string local_text(Duration wall, const char* format) {
   const std::tm parts = local_parts(wall);
   std::array<char, 64> text{};

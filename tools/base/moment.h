@@ -27,6 +27,10 @@ struct TimeRange {
 /// texts must be valid for moment_of().
 TimeRange range_of(const std::string& since, const std::string& until, reactor::Duration now);
 
+/// Parses a calendar month in local time: `2027-03`, `this` or `last`. The range ends where the
+/// next month begins. None: the text is no month.
+std::optional<TimeRange> month_of(const std::string& text, reactor::Duration now);
+
 /// Formats a time since 1970 in local time, by a format of strftime().
 std::string local_text(reactor::Duration wall, const char* format = "%Y-%m-%d %H:%M:%S");
 

@@ -14,4 +14,9 @@ inline reactor::Duration wall_clock() {
   return std::chrono::duration_cast<reactor::Duration>(now);
 }
 
+/// When the current minute or hour began, since 1970.
+inline reactor::Duration start_of(reactor::Duration period) {
+  return wall_clock() / period * period;
+}
+
 }  // namespace tools

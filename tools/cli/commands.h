@@ -32,8 +32,9 @@ int explain(const StatusOptions& options);
 
 struct EnergyOptions {
   std::string config = kConfigFile;
-  std::string state_dir;  ///< empty: use the state folder of `config`
-  std::int64_t since_ms = 24LL * 3'600'000;
+  std::string state_dir;                 ///< empty: use the state folder of `config`
+  std::optional<std::int64_t> since_ms;  ///< none: a day, or all of a dry run
+  std::string month;                     ///< for month_of(); empty: not given
   std::string by = "pool";
   bool json = false, csv = false;
   std::string out = "report.html";

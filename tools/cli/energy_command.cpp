@@ -1,53 +1,31 @@
-// nemuri energy, report and calibrate: what the pool used and saved, and the power of one host.
-// They read the files that the controller writes.
+// nemuri energy and calibrate: what the pool used and saved, and the power of one host.
 #include <fmt/chrono.h>
 #include <fmt/format.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <cstdio>
 #include <cstdlib>
 #include <functional>
 #include <map>
-#include <memory>
 
 #include "actors/base/json.h"
 #include "actors/base/text.h"
-#include "drivers/energy/minute_files.h"
-#include "tools/base/load_config.h"
-#include "tools/base/wall_clock.h"
 #include "tools/cli/commands.h"
+#include "tools/cli/energy_records.h"
 #include "tools/cli/json_output.h"
-#include "tools/cli/pool_report.h"
 #include "tools/daemon/dry_run.h"
 #include "tools/daemon/power_fit.h"
-#include "tools/sim/report/page.h"
-#include "tools/sim/result_folder.h"
 
 namespace tools::cli {
 
 using actors::age_text;
 using actors::ports::Joules;
+using drivers::energy::MinuteFiles;
+using drivers::energy::Usage;
 
 namespace {
 
 constexpr std::int64_t kPercent = 100;
-
-struct Use {
-  Joules pool;
-  std::map<std::string, Joules> hosts;
-  std::int64_t damaged = 0;
-};
-
-Use read_use(const std::string& folder, reactor::Duration since) {
-  Use out;
-  out.damaged =
-      drivers::energy::MinuteFiles{folder}.read(wall_clock() - since, [&](const auto& minute) {
-        out.pool += minute.joules;
-        out.hosts[minute.name] += minute.joules;
-      });
-  return out;
-}
 
 std::int64_t share(std::int64_t part, std::int64_t whole) {
   return whole > 0 ? (part * kPercent + whole / 2) / whole : 0;
@@ -58,9 +36,13 @@ std::string kwh(std::int64_t joules) {
   return std::abs(all) < 1 ? fmt::format("{:.1f} Wh", all * 1'000) : fmt::format("{:.2f} kWh", all);
 }
 
+std::string cost_text(std::int64_t joules, const drivers::EnergySettings& settings) {
+  return to_text(daemon::cost_of(joules, settings));
+}
+
 void print_row(const char* name, std::int64_t joules, const drivers::EnergySettings& settings,
                const std::string& more = "") {
-  fmt::print("{:<20}{:>14}{}{}\n", name, kwh(joules), daemon::cost(joules, settings), more);
+  fmt::print("{:<20}{:>14}{}{}\n", name, kwh(joules), cost_text(joules, settings), more);
 }
 
 void print_pool(const Joules& all, const drivers::EnergySettings& settings) {
@@ -72,18 +54,29 @@ void print_pool(const Joules& all, const drivers::EnergySettings& settings) {
              std::min(share(saved, max), kPercent));
 }
 
+void print_would_have(std::int64_t all_awake, std::int64_t used, std::int64_t migrations,
+                      const drivers::EnergySettings& settings) {
+  print_row("all hosts awake", all_awake, settings);
+  print_row("would have used", used, settings);
+  print_row("would have saved", all_awake - used, settings,
+            fmt::format("  {} %", share(all_awake - used, all_awake)));
+  fmt::print("{:<20}{:>14}\n", "migrations", migrations);
+}
+
+void print_dry_run_in_period(const Usage& dry_run, const drivers::EnergySettings& settings) {
+  fmt::print("\nFor {} of this time, nemuri made a dry run. If it had acted then:\n",
+             age_text(dry_run.recorded));
+  print_would_have(dry_run.sum.all_awake, dry_run.sum.total(), dry_run.sum.moves, settings);
+}
+
 void print_dry_run(const daemon::DryRunReport& savings, const drivers::EnergySettings& settings) {
   fmt::print(
       "This is a dry run since {:%Y-%m-%d %H:%M}. If nemuri had acted for the {} that it "
       "watched:\n",
       fmt::localtime(savings.since.count() / 1'000),
       age_text(std::chrono::seconds{savings.covered_s}));
-  print_row("all hosts awake", savings.all_awake_j, settings);
-  print_row("would have used", savings.used_j, settings);
-  print_row("would have saved", savings.saved_j, settings,
-            fmt::format("  {} %", share(savings.saved_j, savings.all_awake_j)));
-  fmt::print("{:<20}{:>14}\n{:<20}{:>14}\n", "migrations", savings.migrations, "sleeps of hosts",
-             savings.sleeps);
+  print_would_have(savings.all_awake_j, savings.used_j, savings.migrations, settings);
+  fmt::print("{:<20}{:>14}\n", "sleeps of hosts", savings.sleeps);
   if (const auto& other = savings.other) {
     fmt::print("\nWith `memory.reclaim: {}`:\n", other->reclaim);
     print_row("would have saved", other->saved_j, settings,
@@ -110,7 +103,7 @@ void print_dry_run(const daemon::DryRunReport& savings, const drivers::EnergySet
 void print_causes(const Joules& all, const drivers::EnergySettings& settings) {
   for (std::size_t i = 0; i < actors::kCauses; ++i)
     fmt::print("{:<12}{:>14} {:>4} %{}\n", names(actors::Cause{})[i], kwh(all.used[i]),
-               share(all.used[i], all.total()), daemon::cost(all.used[i], settings));
+               share(all.used[i], all.total()), cost_text(all.used[i], settings));
 }
 
 void print_hosts(const std::map<std::string, Joules>& hosts) {
@@ -142,7 +135,7 @@ void print_vms(const std::map<std::string, Joules>& vms, const drivers::EnergySe
   std::ranges::sort(max, std::greater{});
   for (const auto& [joules, vm] : max)
     fmt::print("{:<32}{:>14} {:>4} %{}\n", actors::as_name(vm), kwh(joules), share(joules, all),
-               daemon::cost(joules, settings));
+               cost_text(joules, settings));
   fmt::print("The current hour is added when it ends.\n");
 }
 
@@ -152,16 +145,20 @@ EnergyUse use_of(const Joules& joules) {
   for (std::size_t i = 0; i < actors::kCauses; ++i)
     out.causes_j.emplace(names(actors::Cause{})[i], joules.used[i]);
   out.swap_written_kib = joules.swap_written_kib;
+  out.asleep_s = joules.asleep_ms / 1'000;
+  out.migrations = joules.moves;
+  out.cpu_wait_s = joules.waited_ms / 1'000;
   return out;
 }
 
-void print_json(const Use& use, const Use& vms,
+void print_json(const Usage& use, const Usage& vms, const Usage& dry_run,
                 const std::optional<daemon::DryRunReport>& savings) {
-  EnergyReport out{use_of(use.pool)};
+  EnergyReport out{use_of(use.sum)};
   out.dry_run = savings;
-  for (const auto& [host, joules] : use.hosts)
+  if (dry_run.sum.covered_ms > 0) out.if_acted = use_of(dry_run.sum);
+  for (const auto& [host, joules] : use.by_name)
     out.hosts[host] = use_of(joules);
-  for (const auto& [vm, joules] : vms.hosts)
+  for (const auto& [vm, joules] : vms.by_name)
     out.vms_j[vm] = joules.total();
   print_answer(out);
 }
@@ -177,18 +174,18 @@ void print_csv(const std::map<std::string, Joules>& hosts) {
   fmt::print("\n");
 }
 
-void print_table(const std::string& by, const Use& use, const Use& vms,
+void print_table(const std::string& by, const Usage& use, const Usage& vms,
                  const drivers::EnergySettings& settings) {
-  if (by == "pool") print_pool(use.pool, settings);
-  if (by == "host") print_hosts(use.hosts);
-  if (by == "vm") print_vms(vms.hosts, settings);
-  if (by == "cause") print_causes(use.pool, settings);
-  if (by == "pool" || by == "host") print_swap_writes(use.hosts);
-  const std::int64_t metered = share(use.pool.metered_ms, use.pool.covered_ms);
+  if (by == "pool") print_pool(use.sum, settings);
+  if (by == "host") print_hosts(use.by_name);
+  if (by == "vm") print_vms(vms.by_name, settings);
+  if (by == "cause") print_causes(use.sum, settings);
+  if (by == "pool" || by == "host") print_swap_writes(use.by_name);
+  const std::int64_t metered = share(use.sum.metered_ms, use.sum.covered_ms);
   fmt::print(
       "Recorded: {} for each host. Of this time, watt meters measured {} %, and {} % is "
       "estimated.\n",
-      age_text(reactor::Duration{use.pool.covered_ms} / std::ssize(use.hosts)), metered,
+      age_text(reactor::Duration{use.sum.covered_ms} / std::ssize(use.by_name)), metered,
       kPercent - metered);
 }
 
@@ -199,81 +196,50 @@ int print_power_line(const std::string& host, const daemon::PowerLine& line) {
   return print_answer(out);
 }
 
-void warn_of_skipped_lines(const char* command, const std::string& folder, std::int64_t lines) {
-  if (lines == 0) return;
-  fmt::print(
-      stderr,
-      "nemuri {}: damaged lines skipped in {}: {}; if a spreadsheet or an editor has saved a "
-      "file there, restore it\n",
-      command, folder, lines);
-}
-
-int no_figures(const char* command, const std::string& folder) {
-  if (access(folder.c_str(), R_OK) != 0 && errno == EACCES)
-    return fail(command, folder + " cannot be read: Permission denied; type the command as root");
-  return fail(command, "no figures for this time in " + folder +
-                           ". The controller writes them at the end of each minute; check that it "
-                           "runs");
-}
-
 }  // namespace
 
 int print_energy(const EnergyOptions& options) {
-  auto config = load_config(options.config, options.state_dir);
-  if (!config) config = load_last_good(options.config);
-  if (!config) return kBadUsage;
-  const std::string folder = config->drivers.state_dir + "/energy";
-  const reactor::Duration since{options.since_ms};
+  const auto records = EnergyRecords::find("energy", options);
+  if (!records) return kBadUsage;
+  const drivers::DriverSettings& settings = records->config.drivers;
   std::optional<daemon::DryRunReport> savings;
-  if (const auto both = daemon::read_savings(config->drivers.state_dir))
-    savings = savings_view(*both, config->settings.reclaim, config->drivers.energy);
-  if (savings && options.by == "pool" && !options.json && !options.csv) {
-    print_dry_run(*savings, config->drivers.energy);
+  if (const auto both = daemon::read_savings(settings.state_dir))
+    savings = savings_view(*both, records->config.settings.reclaim, settings.energy);
+  const bool is_pool_table = options.by == "pool" && !options.json && !options.csv;
+  if (savings && is_pool_table && !options.since_ms && options.month.empty()) {
+    print_dry_run(*savings, settings.energy);
     return 0;
   }
-  const Use use = read_use(folder, since);
-  warn_of_skipped_lines("energy", folder, use.damaged);
-  if (use.pool.covered_ms == 0 && !(savings && options.json)) return no_figures("energy", folder);
-  const bool by_vm = options.by == "vm";
-  const Use vms =
-      by_vm ? read_use(folder + "/vms", since + (wall_clock() - since) % std::chrono::hours{1})
-            : Use{};
-  if (by_vm && vms.hosts.empty())
-    return fail("energy", "no figures of VMs yet; they are written at the end of each hour");
-  if (options.json)
-    print_json(use, vms, savings);
-  else if (options.csv)
-    print_csv(by_vm ? vms.hosts : use.hosts);
-  else
-    print_table(options.by, use, vms, config->drivers.energy);
-  return 0;
-}
 
-int write_report(const EnergyOptions& options) {
-  auto config = load_config(options.config, options.state_dir);
-  if (!config) config = load_last_good(options.config);
-  if (!config) return kBadUsage;
-  const std::string folder = config->drivers.state_dir + "/energy";
-  const reactor::Duration now = wall_clock();
-  PoolReport report{now};
-  const std::int64_t damaged = drivers::energy::MinuteFiles{folder}.read(
-      now - reactor::Duration{options.since_ms}, [&](const auto& minute) { report.add(minute); });
-  warn_of_skipped_lines("report", folder, damaged);
-  if (report.empty()) return no_figures("report", folder);
-  const std::string page = report::page(report.made(config->settings.pool));
-  const auto written = sim::write_file(options.out, page);
-  if (!written.ok()) return fail("report", written.error().detail);
-  fmt::print(stderr, "the report is in {}\n", options.out);  // the report itself may go to stdout
+  const daemon::EnergyFolders folders{settings.state_dir};
+  const Usage use = read_usage(MinuteFiles{folders.hosts}, records->period);
+  const Usage dry_run = read_usage(MinuteFiles{folders.dry_run}, records->period);
+  records->warn_of(use.damaged_lines + dry_run.damaged_lines);
+  if (use.sum.covered_ms == 0 && !(savings && options.json)) return records->fail_for_no_figures();
+  const bool by_vm = options.by == "vm";
+  const drivers::energy::Period hours{std::chrono::floor<std::chrono::hours>(records->period.from),
+                                      records->period.until};
+  const Usage vms = by_vm ? read_usage(MinuteFiles{folders.vms}, hours) : Usage{};
+  if (by_vm && vms.by_name.empty())
+    return fail("energy", "no figures of VMs yet; they are written at the end of each hour");
+
+  if (options.json)
+    print_json(use, vms, dry_run, savings);
+  else if (options.csv)
+    print_csv(by_vm ? vms.by_name : use.by_name);
+  else
+    print_table(options.by, use, vms, settings.energy);
+  if (is_pool_table && dry_run.sum.covered_ms > 0)
+    print_dry_run_in_period(dry_run, settings.energy);
   return 0;
 }
 
 int calibrate(const EnergyOptions& options) {
-  auto config = load_config(options.config, options.state_dir);
-  if (!config) config = load_last_good(options.config);
-  if (!config) return kBadUsage;
+  const auto records = EnergyRecords::find("calibrate", options);
+  if (!records) return kBadUsage;
   daemon::PowerFit fit;
-  drivers::energy::MinuteFiles{config->drivers.state_dir + "/energy"}.read(
-      wall_clock() - reactor::Duration{options.since_ms}, [&](const auto& minute) {
+  MinuteFiles{daemon::EnergyFolders{records->config.drivers.state_dir}.hosts}.read(
+      records->period, MinuteFiles::Detail::minutes, [&](const auto& minute) {
         if (minute.name == options.host) fit.add(minute.joules);
       });
   const auto line = fit.line();

@@ -34,22 +34,28 @@ struct EnergyUse {
   std::int64_t metered_s = 0;    ///< the part of it that watt meters have measured
   std::map<std::string, std::int64_t> causes_j{};  ///< as with `--by cause`
   std::int64_t swap_written_kib = 0;               ///< by hosts that have swap for `memory.reclaim`
+  std::int64_t asleep_s = 0;                       ///< the part of `covered_s` in which hosts slept
+  std::int64_t migrations = 0;                     ///< complete ones; of a host: away from it
+  std::int64_t cpu_wait_s = 0;                     ///< time that VMs waited for a core
   static void fields(auto& archive, auto& self) {
     archive("used_j", self.used_j)("all_awake_j", self.all_awake_j)("ideal_j", self.ideal_j);
     archive("covered_s", self.covered_s)("metered_s", self.metered_s)("causes_j", self.causes_j);
-    archive("swap_written_kib", self.swap_written_kib);
+    archive("swap_written_kib", self.swap_written_kib)("asleep_s", self.asleep_s);
+    archive("migrations", self.migrations)("cpu_wait_s", self.cpu_wait_s);
   }
 };
 
 /// The output of `nemuri energy --json`.
 struct EnergyReport : EnergyUse {
   static constexpr auto kKind = "energy"sv;
-  std::optional<daemon::DryRunReport> dry_run{};
+  std::optional<daemon::DryRunReport> dry_run{};  ///< all of a dry run that goes on now
+  std::optional<EnergyUse> if_acted{};          ///< what a dry run has simulated in the chosen time
   std::map<std::string, EnergyUse> hosts{};     ///< also switches
   std::map<std::string, std::int64_t> vms_j{};  ///< only with `--by vm`
   static void fields(auto& archive, auto& self) {
     EnergyUse::fields(archive, self);
-    archive("dry_run", self.dry_run)("hosts", self.hosts)("vms_j", self.vms_j);
+    archive("dry_run", self.dry_run)("if_acted", self.if_acted)("hosts", self.hosts);
+    archive("vms_j", self.vms_j);
   }
 };
 

@@ -180,11 +180,10 @@ class StatusPrinter {
   void print(const api::Explanation& answer) const {
     fmt::print("{}: {}{}\n", actors::as_name(answer.name), answer.state,
                answer.age ? " for " + age_text(*answer.age) : "");
-    std::size_t wide = 0;
-    for (const api::ExplanationLine& line : answer.lines)
-      wide = std::max(wide, actors::as_name(line.about).size() + 2);
-    for (const api::ExplanationLine& line : answer.lines)
-      paragraph(fmt::format("  {:<{}}{}", actors::as_name(line.about), wide, wait_text(line)));
+    explanation_lines(answer.lines);
+    if (!answer.rules) return;
+    std::puts("");
+    explanation_lines(*answer.rules);
   }
 
   // Prints a line for each host, and one for each of its wake methods that was tried.
@@ -211,6 +210,14 @@ class StatusPrinter {
   void table(const TextTable& rows) const { std::fputs(to_text(rows, width_).c_str(), stdout); }
   void paragraph(const std::string& text) const {
     std::fputs(wrapped("", text, 4, width_).c_str(), stdout);
+  }
+
+  void explanation_lines(const std::vector<api::ExplanationLine>& lines) const {
+    std::size_t wide = 0;
+    for (const api::ExplanationLine& line : lines)
+      wide = std::max(wide, actors::as_name(line.about).size() + 2);
+    for (const api::ExplanationLine& line : lines)
+      paragraph(fmt::format("  {:<{}}{}", actors::as_name(line.about), wide, wait_text(line)));
   }
 
   // A pool with a single controller and its own Redis has nothing to say here.

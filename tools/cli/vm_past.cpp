@@ -4,25 +4,23 @@
 
 #include <algorithm>
 
-#include "actors/vm/vm_actor.h"
+#include "actors/base/text.h"
+#include "actors/views/activity.h"
 #include "tools/base/moment.h"
 #include "tools/base/text_table.h"
 #include "tools/cli/socket_client.h"
 
 namespace tools::cli {
 
+using actors::cores_text;
 using actors::Mcores;
-using actors::VmState;
+using actors::PastStay;
 using reactor::Duration;
 
 namespace {
 
 constexpr std::int64_t kMaxColumns = 60;
 constexpr std::size_t kMaxEvents = 30;
-
-std::string cores_text(Mcores cpu) {
-  return fmt::format("{}.{:02}", cpu.count / 1'000, cpu.count % 1'000 / 10);
-}
 
 /// Cuts the time into the columns of the chart.
 struct Columns {
@@ -63,36 +61,12 @@ std::string bars(const api::VmPast& past, Mcores api::LoadSpan::* figure, Mcores
   return out;
 }
 
-struct Stay {
-  Duration from;
-  std::string host;  ///< empty: the VM did not run
-};
-
-// Each line of a VM names the host that it had then. Before its first line, the VM was on that
-// line's host, unless the line says that it has just come.
-std::vector<Stay> stays_of(const api::VmPast& past, const std::vector<api::TailLine>& lines,
-                           Duration since) {
-  std::vector<Stay> out;
-  for (const api::TailLine& line : lines) {
-    const bool is_dry_run = !actors::is_one_of<VmState>(line.to);
-    const bool names_earlier_host =
-        line.reason.code == actors::ReasonCode::lacks_cpu && !out.empty();
-    if (line.kind != actors::ActorKind::vm || is_dry_run || names_earlier_host) continue;
-    const std::string host = line.to == name_of(VmState::gone) ? "" : line.host;
-    const bool has_just_come = line.from == name_of(VmState::moving) && line.from != line.to;
-    if (out.empty() && !has_just_come) out.push_back({since, line.host});
-    if (out.empty() || out.back().host != host) out.push_back({line.wall, host});
-  }
-  if (out.empty() && past.host) out.push_back({since, past.host->text});
-  return out;
-}
-
 // One row for each host, in the order of their first stays, with a line where the VM was there.
-TextTable host_rows(const std::vector<Stay>& stays, const Columns& columns, Duration now) {
+TextTable host_rows(const std::vector<PastStay>& stays, const Columns& columns, Duration now) {
   TextTable out;
   for (auto stay = stays.begin(); stay != stays.end(); ++stay) {
-    if (stay->host.empty()) continue;
-    const std::string label = "on " + actors::clean(stay->host);
+    if (stay->where.empty()) continue;
+    const std::string label = "on " + actors::clean(stay->where);
     auto row = std::ranges::find(out, label, [](const auto& cells) { return cells.front(); });
     if (row == out.end()) row = out.insert(row, {label, std::string(columns.count, ' ')});
     const Duration until = stay + 1 == stays.end() ? now : stay[1].from;
@@ -112,23 +86,9 @@ std::string time_row(const Columns& columns, const char* format) {
   return out;
 }
 
-// Why a move began, how it ended, and what else changed the VM's speed or place.
-bool is_main_event(const api::TailLine& line) {
-  using enum actors::ReasonCode;
-  constexpr std::array kCodes{lacks_cpu, lack_of_cpu_over, guest_throttled, moved_by_operator};
-  constexpr std::array kStates{VmState::pending, VmState::moving, VmState::stranded,
-                               VmState::unmanaged, VmState::gone};
-  const auto is_entered = [&](VmState state) { return line.to == name_of(state); };
-  const bool ends_a_move =
-      line.to == name_of(VmState::running) && line.from != name_of(VmState::unknown);
-  const bool changes_state = line.kind == actors::ActorKind::vm && line.from != line.to;
-  return std::ranges::count(kCodes, line.reason.code) > 0 ||
-         (changes_state && (ends_a_move || std::ranges::any_of(kStates, is_entered)));
-}
-
 std::string events_text(const api::VmPast& past, std::vector<api::TailLine> lines, Duration since,
                         bool with_days) {
-  std::erase_if(lines, [](const api::TailLine& line) { return !is_main_event(line); });
+  std::erase_if(lines, [](const api::TailLine& line) { return !actors::is_main_event(line); });
   if (lines.empty()) return "The tail has no move of it in this time.\n";
   std::string out;
   const std::size_t first = lines.size() - std::min(lines.size(), kMaxEvents);
@@ -142,16 +102,16 @@ std::string events_text(const api::VmPast& past, std::vector<api::TailLine> line
   return out;
 }
 
-std::string worst_wait_text(const api::VmPast& past, const std::vector<Stay>& stays, Duration now,
-                            const char* format) {
+std::string worst_wait_text(const api::VmPast& past, const std::vector<PastStay>& stays,
+                            Duration now, const char* format) {
   const api::LoadSpan worst = std::ranges::max(past.loads, {}, &api::LoadSpan::wait);
   if (worst.wait == Mcores{}) return "nemuri has recorded no wait for CPU in this time.\n";
   const Duration begin = now - worst.ago + Duration{500}, end = begin + worst.length;
   std::vector<std::string> hosts;
   for (auto stay = stays.begin(); stay != stays.end(); ++stay) {
     const bool has_ended = stay + 1 != stays.end() && stay[1].from <= begin;
-    if (stay->from < end && !has_ended && !stay->host.empty())
-      hosts.push_back(actors::clean(stay->host));
+    if (stay->from < end && !has_ended && !stay->where.empty())
+      hosts.push_back(actors::clean(stay->where));
   }
   return fmt::format("It waited most for CPU between {} and {}{}{}: for {} cores.\n",
                      local_text(begin, format), local_text(end, "%H:%M:%S"),
@@ -187,7 +147,7 @@ std::string past_text(const api::VmPast& past, const std::vector<api::TailLine>&
   if (past.loads.empty()) return "\nnemuri has recorded no load of it in this time.\n" + events;
   since = std::max(since, now - past.loads.front().ago + Duration{500});
   const Columns columns{since, now};
-  const std::vector<Stay> stays = stays_of(past, lines, since);
+  const std::vector<PastStay> stays = actors::stays_of(past, lines, since);
   const Mcores top =
       std::max({std::ranges::max(past.loads, {}, &api::LoadSpan::cpu).cpu,
                 std::ranges::max(past.loads, {}, &api::LoadSpan::wait).wait, Mcores{100}});

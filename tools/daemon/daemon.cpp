@@ -72,6 +72,23 @@ std::string Daemon::web_address() const {
   return to_string(HostPort{parts_.proxy->address().host, given.port});
 }
 
+std::vector<std::string> Daemon::pages() const {
+  using drivers::redis::HostPort;
+  const auto web = drivers::redis::parse_url(config_.drivers.web_listen);
+  const auto proxies = drivers::redis::parse_url(config_.drivers.redis.listen);
+  if (!web.ok() || !proxies.ok() || proxies.value().servers.size() < 2) return {};
+  const HostPort& given = web.value().servers.front();
+  const std::vector<HostPort>& controllers = proxies.value().servers;
+  const bool is_any_address = given.host == "0.0.0.0" || given.host == "::";
+  if (!is_any_address && !std::ranges::contains(controllers, given.host, &HostPort::host))
+    return {};
+  std::vector<std::string> out;
+  out.reserve(controllers.size());
+  for (const HostPort& controller : controllers)
+    out.push_back("http://" + to_string(HostPort{controller.host, given.port}));
+  return out;
+}
+
 // If the sockets are in the state folder, the groups in `socket` need the right to enter it. All
 // other files there are private.
 reactor::Result<reactor::Unit> Daemon::open() {

@@ -51,6 +51,9 @@ class Daemon {
 
   /// `web.listen`. If that names another controller, this one uses its own address instead.
   std::string web_address() const;
+  /// The live pages of all controllers, such as "http://10.0.0.2:7380". Empty: there is only one
+  /// controller, or `web.listen` is not on the network that they share.
+  std::vector<std::string> pages() const;
 
   /// Null: requests and signals are ignored.
   void set_role(DaemonRole* role) { role_ = role; }
@@ -58,6 +61,7 @@ class Daemon {
   reactor::Result<reactor::Unit> open();
   /// Sends a line to the readers of the tail, and to saved_tail().
   void publish(const std::string& line);
+  const drivers::local::TailLog& tail_log() const { return tail_.log(); }
   std::shared_ptr<drivers::redis::TailStream> saved_tail() const { return saved_tail_; }
   /// These pass the lines of other controllers to the readers of the tail.
   drivers::redis::TailStream::Readers tail_readers();

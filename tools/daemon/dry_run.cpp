@@ -1,6 +1,5 @@
 #include "tools/daemon/dry_run.h"
 
-#include <fmt/format.h>
 #include <sys/stat.h>
 
 #include <filesystem>
@@ -24,11 +23,12 @@ std::filesystem::path savings_file(const std::string& state_dir) {
 
 }  // namespace
 
-DryRun::DryRun(reactor::Loop& loop, drivers::os::DiskQueue& disk,
+DryRun::DryRun(reactor::Loop& loop, drivers::os::DiskQueue& disk, EnergyLog& log,
                const drivers::DriverSettings& settings, const actors::Controller& controller,
                std::function<void(const api::TailLine&)> tail)
     : loop_(loop),
       disk_(disk),
+      log_(log),
       settings_(settings),
       state_dir_(settings.state_dir),
       controller_(controller),
@@ -40,6 +40,7 @@ DryRun::DryRun(reactor::Loop& loop, drivers::os::DiskQueue& disk,
 // While the controller does not lead, the loads are old. That time does not count.
 void DryRun::second() {
   const actors::Reconciler& reconciler = controller_.reconciler();
+  if (start_of(kMinute) != minute_) close_minute();
   if (!reconciler.leads()) return;
   if (!reconciler.pool().settings.dry_run) return end();
   if (!without_) begin();
@@ -68,6 +69,7 @@ void DryRun::begin() {
 // The next dry run counts from its own start.
 void DryRun::end() {
   if (std::exchange(save_at_, reactor::Instant::max()) == reactor::Instant::max()) return;
+  close_minute();
   without_.reset();
   with_.reset();
   disk_.save(kSavings, [file = savings_file(state_dir_)] {
@@ -84,6 +86,25 @@ void DryRun::save() {
     mkdir(file.parent_path().c_str(), 0750);
     return sim::write_file(file, text + '\n');
   });
+}
+
+// Closes the minute of both shadows, because a reload may change which of them counts.
+void DryRun::close_minute() {
+  const reactor::Duration began = std::exchange(minute_, start_of(kMinute));
+  if (!without_) return;
+  const auto without = without_->close_minute(began), with = with_->close_minute(began);
+  log_.append(EnergyLog::Of::dry_run, reclaims() ? with : without);
+}
+
+void DryRun::stop() {
+  timer_.stop();
+  save();
+  close_minute();
+}
+
+std::set<actors::HostId> DryRun::would_sleep() const {
+  if (!without_) return {};
+  return (reclaims() ? with_ : without_)->savings().asleep;
 }
 
 std::optional<DryRunReport> DryRun::view() const {
@@ -109,19 +130,6 @@ std::optional<BothSavings> parse_savings(std::string_view text) {
   return out;
 }
 
-std::string cost(std::int64_t joules, const drivers::EnergySettings& settings) {
-  std::string out;
-  const double used = static_cast<double>(joules) / kJoulesPerKwh;
-  if (!settings.price.empty()) {
-    char* currency = nullptr;
-    const double price = std::strtod(settings.price.c_str(), &currency);
-    out += fmt::format("  {:.2f}{}", used * price, currency);
-  }
-  if (settings.co2_g > 0)
-    out += fmt::format("  {:.2f} kg CO2", used * static_cast<double>(settings.co2_g) / 1'000);
-  return out;
-}
-
 DryRunReport savings_view(const BothSavings& both, bool reclaims,
                           const drivers::EnergySettings& settings) {
   const experiments::Savings& savings = reclaims ? both.with : both.without;
@@ -130,7 +138,7 @@ DryRunReport savings_view(const BothSavings& both, bool reclaims,
                    savings.all_awake_j, savings.used_j,
                    savings.saved_j(),   savings.migrations,
                    savings.sleeps};
-  if (const std::string text = cost(savings.saved_j(), settings); !text.empty())
+  if (const std::string text = to_text(cost_of(savings.saved_j(), settings)); !text.empty())
     out.saved_cost = text.substr(2);
   if (other.covered > reactor::Duration{})
     out.other = {!reclaims, other.saved_j(), other.migrations, both.with.donors};

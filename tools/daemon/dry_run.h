@@ -1,4 +1,5 @@
-// Runs the two shadows of a dry run beside the controller, and keeps their figures in one file.
+// Runs the two shadows of a dry run beside the controller. Keeps their totals in one file, and the
+// minutes of the shadow with the present settings in energy/dry-run/.
 #pragma once
 
 #include <optional>
@@ -8,6 +9,7 @@
 #include "drivers/settings.h"
 #include "reactor/timer.h"
 #include "tools/base/command.h"
+#include "tools/daemon/energy_log.h"
 #include "tools/sim/experiments/shadow.h"
 
 namespace tools::daemon {
@@ -65,14 +67,16 @@ struct BothSavings {
 class DryRun {
  public:
   /// `settings` may change later. `tail` gets lines of the tail.
-  DryRun(reactor::Loop& loop, drivers::os::DiskQueue& disk, const drivers::DriverSettings& settings,
-         const actors::Controller& controller, std::function<void(const api::TailLine&)> tail);
-  ~DryRun() { save(); }
-  DryRun(const DryRun&) = delete;
-  DryRun& operator=(const DryRun&) = delete;
+  DryRun(reactor::Loop& loop, drivers::os::DiskQueue& disk, EnergyLog& log,
+         const drivers::DriverSettings& settings, const actors::Controller& controller,
+         std::function<void(const api::TailLine&)> tail);
 
   /// For the live page. None: this is no dry run.
   std::optional<DryRunReport> view() const;
+  /// The hosts that would sleep now.
+  std::set<actors::HostId> would_sleep() const;
+  /// Saves the figures, and simulates no more.
+  void stop();
 
  private:
   void second();
@@ -81,15 +85,18 @@ class DryRun {
   void begin();
   void end();
   void save();
+  void close_minute();
 
   reactor::Loop& loop_;
   drivers::os::DiskQueue& disk_;
+  EnergyLog& log_;
   const drivers::DriverSettings& settings_;
   const std::string state_dir_;
   const actors::Controller& controller_;
   std::function<void(const api::TailLine&)> tail_;
   std::optional<experiments::Shadow> without_, with_;  ///< `memory.reclaim`
   reactor::Instant save_at_{};
+  reactor::Duration minute_{};  ///< when the current one began, since 1970
   reactor::Timer timer_;
 };
 
@@ -100,8 +107,5 @@ std::optional<BothSavings> read_savings(const std::string& state_dir);
 /// For `nemuri energy --json` and the live page.
 DryRunReport savings_view(const BothSavings& both, bool reclaims,
                           const drivers::EnergySettings& settings);
-inline constexpr double kJoulesPerKwh = 3.6e6;
-/// The price and the CO2 of this energy, if the settings give them: "  1.98 EUR  2.50 kg CO2".
-std::string cost(std::int64_t joules, const drivers::EnergySettings& settings);
 
 }  // namespace tools::daemon

@@ -1,28 +1,36 @@
 #include "tools/daemon/energy_log.h"
 
+#include <algorithm>
+#include <array>
 #include <utility>
 
 #include "drivers/os/private_files.h"
 #include "drivers/redis/text.h"
+#include "tools/base/wall_clock.h"
 
 namespace tools::daemon {
 
 using drivers::redis::Value;
 
+namespace {
+
+/// The fields of the stream, by EnergyLog::Of.
+constexpr std::array<std::string_view, 3> kStreamFields{"hosts", "vms", "dry_run"};
+
+}  // namespace
+
 EnergyLog::EnergyLog(drivers::redis::Connection& redis, drivers::os::DiskQueue& disk,
                      const drivers::redis::Keys& keys, const std::string& state_dir,
                      std::string name)
-    : redis_(redis),
-      disk_(disk),
-      key_(keys.energy()),
-      folder_(state_dir + "/energy"),
-      name_(std::move(name)) {
-  const auto saved = drivers::os::read_small_file(folder_ + "/position");
+    : redis_(redis), disk_(disk), folders_(state_dir), key_(keys.energy()), name_(std::move(name)) {
+  const auto saved = drivers::os::read_small_file(folders_.hosts + "/position");
   position_ = saved.ok() && drivers::redis::is_stream_id(saved.value()) ? saved.value() : "0-0";
+  sum_up_ended_days();
 }
 
 drivers::energy::MinuteFiles EnergyLog::files(Of of) const {
-  return drivers::energy::MinuteFiles{of == Of::vms ? folder_ + "/vms" : folder_};
+  const std::array folders{folders_.hosts, folders_.vms, folders_.dry_run};
+  return drivers::energy::MinuteFiles{folders.at(std::to_underlying(of))};
 }
 
 // The stream keeps about 64 MiB, which is some days for a small pool.
@@ -32,7 +40,7 @@ void EnergyLog::append(Of of, const std::vector<actors::ports::EnergyEntry>& lin
   std::string text = drivers::energy::to_lines(lines);
   const std::string max = std::to_string(kMaxBytes / text.size() + kMaxUnsent);
   unsent_.push_back({"XADD", key_, "MAXLEN", "~", max, "*", "by", name_,
-                     of == Of::vms ? "vms" : "hosts", std::move(text)});
+                     std::string{kStreamFields.at(std::to_underlying(of))}, std::move(text)});
   if (unsent_.size() > kMaxUnsent) unsent_.pop_front();
   write(of, lines);
 }
@@ -40,6 +48,28 @@ void EnergyLog::append(Of of, const std::vector<actors::ports::EnergyEntry>& lin
 void EnergyLog::write(Of of, std::vector<actors::ports::EnergyEntry> lines) {
   disk_.save(of == Of::vms ? "the energy of the VMs" : "the energy of the last minutes",
              [to = files(of), lines = std::move(lines)] { return to.append(lines); });
+  if (wall_clock() >= next_sums_at_) sum_up_ended_days();
+}
+
+// Looks again each hour, because a standby may get the minutes of a day after its end.
+void EnergyLog::sum_up_ended_days() {
+  if (!days_to_sum_up_.empty()) return;
+  next_sums_at_ = wall_clock() + std::chrono::hours{1};
+  for (const Of of : {Of::dry_run, Of::hosts})
+    for (std::string& day : files(of).days_to_sum_up(wall_clock()))
+      days_to_sum_up_.emplace_back(of, std::move(day));
+  sum_up_next_day();
+}
+
+// Gives the queue one day at a time, so that a year of old files delays no other write.
+void EnergyLog::sum_up_next_day() {
+  if (days_to_sum_up_.empty()) return;
+  const auto& [of, day] = days_to_sum_up_.back();
+  disk_.save("the energy of each hour", [to = files(of), day] { return to.sum_up(day); });
+  disk_.then([this] {
+    days_to_sum_up_.pop_back();
+    sum_up_next_day();
+  });
 }
 
 // An entry is not sent again, because it would then count twice.
@@ -60,10 +90,13 @@ void EnergyLog::pull() {
     if (!entries.ok()) return;
     complete_ = entries.value().empty();
     if (complete_) return;
-    for (const auto& [id, fields] : entries.value())
-      if (fields.size() == 2 && fields[0].second != name_)
-        write(fields[1].first == "vms" ? Of::vms : Of::hosts,
+    for (const auto& [id, fields] : entries.value()) {
+      if (fields.size() != 2 || fields[0].second == name_) continue;
+      const auto* field = std::ranges::find(kStreamFields, fields[1].first);
+      if (field != kStreamFields.end())
+        write(static_cast<Of>(field - kStreamFields.begin()),
               drivers::energy::from_lines(fields[1].second));
+    }
     reached(entries.value().back().id.text);
     disk_.then([this, is_all = entries.value().size() < kAtOnce] {
       pulling_ = false;
@@ -75,7 +108,7 @@ void EnergyLog::pull() {
 
 void EnergyLog::reached(const std::string& id) {
   position_ = id;
-  disk_.save("the position in the shared energy log", [file = folder_ + "/position", id] {
+  disk_.save("the position in the shared energy log", [file = folders_.hosts + "/position", id] {
     return drivers::os::write_private_file(file, id);
   });
 }

@@ -2,7 +2,8 @@
 //
 // These files only grow, so they are not mirrored as a whole. The leader also adds its new lines to
 // the stream `energy`, and a standby appends them to its own files. The file energy/position has
-// the id of the last entry that the files contain.
+// the id of the last entry that the files contain. Each controller sums up the hours of its own
+// files.
 #pragma once
 
 #include <deque>
@@ -11,12 +12,13 @@
 #include "drivers/os/disk_queue.h"
 #include "drivers/redis/connection.h"
 #include "drivers/redis/keys.h"
+#include "tools/daemon/energy_view.h"
 
 namespace tools::daemon {
 
 class EnergyLog {
  public:
-  enum class Of { hosts, vms };
+  enum class Of : std::size_t { hosts, vms, dry_run };
 
   /// `name`: of this controller.
   EnergyLog(drivers::redis::Connection& redis, drivers::os::DiskQueue& disk,
@@ -36,13 +38,18 @@ class EnergyLog {
 
  private:
   void write(Of of, std::vector<actors::ports::EnergyEntry> lines);
+  void sum_up_ended_days();
+  void sum_up_next_day();
   void reached(const std::string& id);
 
   drivers::redis::Connection& redis_;
   drivers::os::DiskQueue& disk_;
-  const std::string key_, folder_, name_;
+  const EnergyFolders folders_;
+  const std::string key_, name_;
   std::string position_;
   std::deque<drivers::redis::Words> unsent_;
+  std::vector<std::pair<Of, std::string>> days_to_sum_up_;  ///< the last one is in work
+  reactor::Duration next_sums_at_{};                        ///< since 1970
   bool pulling_ = false, complete_ = false, discards_ = false;
 };
 

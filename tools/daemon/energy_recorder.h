@@ -2,7 +2,6 @@
 // power model to the meter readings of each host.
 #pragma once
 
-#include <deque>
 #include <functional>
 
 #include "actors/energy/accounts.h"
@@ -22,18 +21,12 @@ class EnergyRecorder {
   EnergyRecorder(reactor::Loop& loop, const drivers::EnergySettings& settings, EnergyLog& log,
                  actors::ports::Meter& meter, Pool pool, Calibrated calibrated);
   void configure(const drivers::EnergySettings& settings);
+  /// Call this with each line of the tail.
+  void note(const actors::Change& line) { accounts_.note(line); }
   /// Writes the last, incomplete minute and hour, and records no more.
   void stop();
 
   const actors::EnergyAccounts& accounts() const { return accounts_; }
-  /// Energy since midnight, including the time before this controller started.
-  actors::ports::Joules today() const;
-  /// Power during the last hour, one point every ten seconds.
-  struct Point {
-    reactor::Duration at;  ///< since 1970
-    actors::EnergyAccounts::Power power;
-  };
-  const std::deque<Point>& points() const { return points_; }
 
  private:
   void second();
@@ -48,14 +41,8 @@ class EnergyRecorder {
   actors::EnergyAccounts accounts_;
   std::map<std::string, PowerFit> fits_;  ///< by host
   reactor::Instant calibrate_at_{};
-  reactor::Duration minute_, hour_, midnight_;
-  actors::ports::Joules earlier_;      ///< energy that earlier controllers recorded today
-  actors::ports::Joules at_midnight_;  ///< the total energy at midnight
-  std::deque<Point> points_;
+  reactor::Duration minute_, hour_;
   reactor::Timer timer_;
 };
-
-/// The last midnight in this machine's time zone. Both `now` and the result count from 1970.
-reactor::Duration midnight_before(reactor::Duration now);
 
 }  // namespace tools::daemon

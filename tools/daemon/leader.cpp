@@ -72,10 +72,9 @@ Leader::Leader(reactor::Loop& loop, RunOptions options, Daemon& daemon, PoolHost
           loop, config_.drivers.energy, daemon.peers().energy(), hosts_.meter(),
           [this]() -> const actors::Pool& { return controller_.reconciler().pool(); },
           [this](const auto& host, const auto& watts) { controller_.calibrated(host, watts); }),
-      dry_run_(loop, daemon.disk(), config_.drivers, controller_,
+      dry_run_(loop, daemon.disk(), daemon.peers().energy(), config_.drivers, controller_,
                [this](const auto& line) { publish(line); }),
-      page_(loop, daemon.web_address(), controller_, energy_, dry_run_, daemon.peers(),
-            !options_.simulate.empty()),
+      page_(loop, daemon, controller_, energy_.accounts(), dry_run_, !options_.simulate.empty()),
       requests_(loop, controller_, energy_.accounts(), [this] {
         api::ControlPlane plane = daemon_.peers().view();
         plane.metrics_read_ago = page_.metrics_read_ago();
@@ -113,6 +112,7 @@ actors::ControllerSetup Leader::setup() {
           .tail =
               [this](const api::TailLine& line) {
                 requests_.note(line);
+                energy_.note(line);
                 publish(line);
               },
           .alert = [this](const std::string& line,
@@ -125,7 +125,6 @@ actors::ControllerSetup Leader::setup() {
 void Leader::publish(const api::TailLine& change) {
   const std::string line = api::answer_line(change);
   daemon_.publish(line);
-  page_.publish(line);
   if (options_.echo) options_.echo(line);
 }
 
@@ -294,6 +293,7 @@ void Leader::leave_when_done() {
 void Leader::leave() {
   if (std::exchange(left_, true)) return loop_.stop();
   energy_.stop();
+  dry_run_.stop();
   controller_.save_all_histories();
   daemon_.peers().flush([this] {
     if (daemon_.peers().has_standby() && !hands_over_) return loop_.stop();

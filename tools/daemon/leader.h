@@ -14,6 +14,7 @@
 #include "drivers/redis/redis_store.h"
 #include "reactor/loop.h"
 #include "tools/daemon/daemon.h"
+#include "tools/daemon/energy_recorder.h"
 #include "tools/daemon/enrolment.h"
 #include "tools/daemon/live_page.h"
 #include "tools/daemon/pool_hosts.h"

@@ -1,26 +1,34 @@
-// The live page of a running pool, and /metrics.
+// The live page of a running pool, and /metrics. The page asks for these paths:
+//
+//   /pool               the whole pool now; a standby answers with the status 503
+//   /leads              nothing, but the page of another controller can tell it from a standby's
+//   503 /explain/NAME       what `nemuri explain` says of a host or VM /past, /past/NAME   the
+//   moves and other lines of the tail, of the pool or of a host or VM /energy/PERIOD      the
+//   energy of the last hour, day, week or month /energy/PERIOD/HOST the same for one host, with its
+//   load
+//
+// They are no stable interface. Source: design.md §16.
 #pragma once
 
-#include <deque>
+#include <map>
 #include <string>
 
+#include "actors/views/activity.h"
 #include "actors/views/metrics.h"
 #include "drivers/web/http_server.h"
+#include "reactor/thread_pool.h"
+#include "tools/daemon/daemon.h"
 #include "tools/daemon/dry_run.h"
-#include "tools/daemon/energy_recorder.h"
-#include "tools/daemon/peers.h"
 
 namespace tools::daemon {
 
 class LivePage {
  public:
-  LivePage(reactor::Loop& loop, const std::string& listen, const actors::Controller& controller,
-           const EnergyRecorder& energy, const DryRun& dry_run, const Peers& peers, bool simulated);
+  LivePage(reactor::Loop& loop, Daemon& daemon, const actors::Controller& controller,
+           const actors::EnergyAccounts& accounts, const DryRun& dry_run, bool simulated);
 
   /// If the address cannot be used, the pool runs without a page.
   void open();
-  /// Sends a line of the tail to all viewers, and keeps it for later ones.
-  void publish(const std::string& line);
   void count_turn(std::chrono::nanoseconds took) {
     ++turns_.count;
     if (took >= std::chrono::milliseconds{50}) ++turns_.slow;
@@ -32,25 +40,39 @@ class LivePage {
   }
 
  private:
-  std::optional<drivers::web::Page> answer(const std::string& path);
-  std::optional<drivers::web::Page> explain(const std::string& name) const;
-  const std::string& history();
-  std::string view() const;
+  using Page = drivers::web::Page;
+  struct KeptAnswer {
+    std::string json;
+    reactor::Instant made_at;
+  };
+
+  reactor::Result<std::string> listen_as_before();
+  Page answer(const std::string& path);
+  Page pool();
+  Page explanation(const std::string& name) const;
+  Page past_of_pool();
+  Page past_of(const std::string& name) const;
+  Page energy(const std::string& question);
+  actors::TailSource tail() const;
 
   reactor::Loop& loop_;
-  const std::string listen_;
+  Daemon& daemon_;
   const actors::Controller& controller_;
-  const EnergyRecorder& energy_;
+  const actors::EnergyAccounts& accounts_;
   const DryRun& dry_run_;
-  const Peers& peers_;
   const bool simulated_;
+  const std::string page_version_;
   actors::TurnTimes turns_;
-  std::deque<std::string> lines_;  ///< the last lines, for viewers that connect later
-  std::string history_;            ///< built at most once a second, however many ask for it
-  reactor::Instant history_at_{};
   std::optional<reactor::Instant> metrics_read_at_;
+  std::optional<KeptAnswer> pool_;
+  std::string past_of_pool_;
+  std::int64_t tail_of_past_ = -1;  ///< the size of the tail when `past_of_pool_` was made
+  std::map<std::string, std::optional<KeptAnswer>> energy_;  ///< none: it is being read
   drivers::web::HttpServer server_;
-  reactor::Timer timer_;
+  reactor::ThreadPool reader_;  ///< of the energy files
 };
+
+/// What a controller that does not lead has at this path. `why`: for people.
+drivers::web::Page page_of_standby(Daemon& daemon, const std::string& path, const std::string& why);
 
 }  // namespace tools::daemon

@@ -106,12 +106,9 @@ api::Progress Requests::begin(actors::commands::Accepted command, bool wait) {
 }
 
 api::Status Requests::serve(const api::GetStatus& /*request*/) const {
-  api::Status out = actors::status_of(loop_.now(), controller_.reconciler());
+  api::Status out =
+      actors::status_of(loop_.now(), controller_.reconciler(), controller_.definitions());
   static_cast<api::ControlPlane&>(out) = control_plane_();
-  std::ranges::move(actors::unrecovered(context().pool, controller_.definitions()),
-                    std::back_inserter(out.shut_off));
-  if (auto warning = actors::without_failover(context().pool, controller_.definitions()))
-    out.warnings.push_back(*std::move(warning));
   return out;
 }
 

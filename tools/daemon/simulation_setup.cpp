@@ -3,6 +3,7 @@
 #include <cstdio>
 #include <filesystem>
 
+#include "tools/base/find_pool.h"
 #include "tools/sim/options.h"
 
 namespace tools::daemon {
@@ -36,10 +37,10 @@ Result<std::unique_ptr<StateFolder>> StateFolder::open(const std::string& path) 
                    own + ": cannot create this folder; name another one with --state-dir"};
     return std::unique_ptr<StateFolder>{new StateFolder{own, true}};
   }
-  if (fs::exists(fs::path{path} / "redis", failed))
+  if (fs::exists(fs::path{path} / "redis", failed) && !simulated_pool(path))
     return Error{
         Errc::refused,
-        path + ": contains the Redis of an earlier run; name an empty folder with --state-dir"};
+        path + ": contains the Redis of a real pool; name an empty folder with --state-dir"};
   const std::string absolute = fs::absolute(path, failed).string();
   return std::unique_ptr<StateFolder>{new StateFolder{absolute, false}};
 }

@@ -17,8 +17,8 @@ std::optional<drivers::sim::Scenario> load_simulation(const RunOptions& options)
 class StateFolder {
  public:
   /// An empty `path` gives a temporary folder under TMPDIR, which the destructor removes. A given
-  /// folder stays. It must not contain Redis data of an earlier run, because simulated hosts always
-  /// start anew. Errors: refused.
+  /// folder stays. It may have the tail and the energy of an earlier simulation, although the
+  /// simulated hosts start anew. Errors: refused (it belongs to a real pool).
   static reactor::Result<std::unique_ptr<StateFolder>> open(const std::string& path);
   ~StateFolder();
   StateFolder(const StateFolder&) = delete;

@@ -5,6 +5,7 @@
 #include "actors/api/requests.h"
 #include "drivers/os/log.h"
 #include "drivers/os/service.h"
+#include "tools/daemon/live_page.h"
 
 namespace tools::daemon {
 
@@ -43,8 +44,10 @@ void Standby::open() {
   if (const auto opened = daemon_.open(); !opened.ok()) return end(opened.error());
   const std::string listen = daemon_.web_address();
   if (listen.empty()) return;
-  web_.emplace(loop_, listen, "", [this](const std::string& path) { return page(path); });
-  if (const auto opened = web_->open(); !opened.ok())
+  web_.emplace(loop_, daemon_.pages(), [this](const std::string& path) {
+    return page_of_standby(daemon_, path, to_text(why()));
+  });
+  if (const auto opened = web_->open(listen); !opened.ok())
     drivers::log::error("cannot open the live page: {}", opened.error().detail);
 }
 
@@ -90,16 +93,6 @@ std::string Standby::answer(const std::string& request, bool /*may_act*/) {
 
 void Standby::confirm(std::string answer, std::function<void(const std::string&)> send) {
   loop_.post([answer = std::move(answer), send = std::move(send)] { send(answer); });
-}
-
-std::optional<drivers::web::Page> Standby::page(const std::string& path) const {
-  if (path == "/metrics")
-    return drivers::web::Page{"text/plain; version=0.0.4; charset=utf-8",
-                              daemon_.peers().metrics()};
-  if (path != "/") return std::nullopt;
-  return drivers::web::Page{
-      "text/plain; charset=utf-8",
-      fmt::format("{}: {}\n", actors::name_of(state_.value()), to_text(why()))};
 }
 
 }  // namespace tools::daemon

@@ -27,7 +27,6 @@ class Standby final : public DaemonRole {
   void open();
   void end(reactor::Result<bool> outcome);
   actors::Reason why() const;
-  std::optional<drivers::web::Page> page(const std::string& path) const;
 
   reactor::Loop& loop_;
   Daemon& daemon_;

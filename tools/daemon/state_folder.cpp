@@ -95,7 +95,7 @@ std::set<fs::path> files_to_check(const std::string& state_dir) {
   constexpr std::size_t kLastDays = 2;
   std::set<fs::path> out;
   for (const char* folder :
-       {"", "secrets", "hosts", "pki", "definitions", "energy", "energy/vms"}) {
+       {"", "secrets", "hosts", "pki", "definitions", "energy", "energy/vms", "energy/dry-run"}) {
     std::set<fs::path> days;
     std::error_code error;
     for (const auto& file : fs::directory_iterator{fs::path{state_dir} / folder, error}) {

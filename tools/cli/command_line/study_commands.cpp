@@ -98,7 +98,7 @@ void add_demo(CLI::App& app, int& exit_code) {
       "Example: nemuri demo\nIt needs no libvirt, and touches no real host or VM.");
   command.add_option(
       "--state-dir", *state_dir,
-      "An empty folder that keeps the journal for `nemuri replay`; default: a temporary one");
+      "A folder that keeps the journal for `nemuri replay`; default: a temporary one");
   command.callback([state_dir, &exit_code] { exit_code = demo(*state_dir); });
 }
 

@@ -1,6 +1,8 @@
 // The options and help texts of the commands that only read.
 #include <memory>
 
+#include "tools/base/moment.h"
+#include "tools/base/wall_clock.h"
 #include "tools/cli/command_line/pool_options.h"
 #include "tools/cli/commands.h"
 
@@ -73,11 +75,19 @@ void add_explain(CLI::App& app, int& exit_code) {
   on_status(command, exit_code, options, cli::explain);
 }
 
-/// Adds --since, and lets the command read the energy files.
+/// Adds --since and --month, and lets the command read the energy files.
 void on_energy(CLI::App& command, int& exit_code, const std::shared_ptr<EnergyOptions>& options,
                int (*action)(const EnergyOptions&)) {
-  as_time(command.add_option("--since", options->since_ms,
-                             "How far back, such as 12h or 30d; default: 24h"));
+  const auto check_month = [](const std::string& text) -> std::string {
+    if (month_of(text, wall_clock())) return {};
+    return "'" + text + "' is no month; write one such as 2027-03, last or this";
+  };
+  CLI::Option* since = as_time(command.add_option(
+      "--since", options->since_ms, "How far back, such as 12h or 30d; default: 24h"));
+  command.add_option("--month", options->month, "A calendar month: 2027-03, last or this")
+      ->option_text("MONTH")
+      ->check(CLI::Validator{check_month, ""})
+      ->excludes(since);
   on_pool(command, exit_code, Needs::records, options, action);
 }
 
@@ -101,9 +111,9 @@ void add_energy(CLI::App& app, int& exit_code) {
 
 void add_report(CLI::App& app, int& exit_code) {
   auto options = std::make_shared<EnergyOptions>();
-  CLI::App& command =
-      add_command(app, kWatch, "report", "Writes a web page with charts of the pool's energy",
-                  "Example: nemuri report --since 30d --out /tmp/month.html");
+  CLI::App& command = add_command(
+      app, kWatch, "report", "Writes a web page on the energy, money and CO2 that the pool saved",
+      "Example: nemuri report --month last --out /tmp/month.html");
   command.add_option("--out", options->out, "The page")->capture_default_str();
   on_energy(command, exit_code, options, cli::write_report);
 }

@@ -128,6 +128,7 @@ void Shadow::begin_run(reactor::Instant now, const actors::Pool& real) {
     savings_.places.clear();
     savings_.asleep.clear();
   }
+  add_run_to_minute();
   run_.reset(new Run{PoolCopy{real}});
   sim::Scenario scenario = run_->copy.scenario(now, real, savings_.places, savings_.asleep);
   if (setup_.adjust) setup_.adjust(scenario);
@@ -234,6 +235,20 @@ void Shadow::book() {
   savings_.covered += kShadowStep;
 }
 
+void Shadow::add_run_to_minute() {
+  if (!run_) return;
+  for (const actors::ports::EnergyEntry& host : run_->accounts.close({}))
+    open_minute_[host.name] += host.joules;
+}
+
+std::vector<actors::ports::EnergyEntry> Shadow::close_minute(reactor::Duration at) {
+  add_run_to_minute();
+  std::vector<actors::ports::EnergyEntry> out;
+  for (const auto& [host, joules] : std::exchange(open_minute_, {}))
+    out.push_back({at, host, joules});
+  return out;
+}
+
 void Shadow::note_places() {
   const sim::World& world = run_->world();
   savings_.places.clear();
@@ -271,6 +286,7 @@ void Shadow::note_limits(reactor::Instant now, const actors::Pool& real) {
 
 void Shadow::read(const actors::Change& line) {
   if (setup_.changed) setup_.changed(line);
+  run_->accounts.note(line);
   if (line.from == line.to) return;
   if (line.kind == actors::ActorKind::migration && line.to == name_of(actors::Phase::complete))
     ++savings_.migrations;

@@ -11,6 +11,7 @@
 #include "actors/messages/change.h"
 #include "actors/messages/input.h"
 #include "actors/policy/policy.h"
+#include "actors/ports/energy.h"
 #include "drivers/sim/scenario.h"
 
 namespace experiments {
@@ -73,6 +74,8 @@ class Shadow {
   /// Simulates one second. `now` is on the clock of the real pool.
   void second(reactor::Instant now, const actors::Pool& real);
   const Savings& savings() const { return savings_; }
+  /// Returns the energy of each host since the last call. `at`: the beginning of that minute.
+  std::vector<actors::ports::EnergyEntry> close_minute(reactor::Duration at);
   /// Null: the shadow still waits for the real hosts.
   const actors::Pool* pool() const;
   /// The time on the clock of pool().
@@ -94,6 +97,7 @@ class Shadow {
   void start_vm(std::size_t vm, const actors::HostId& real_host);
   void end_vms(const actors::Pool& real);
   void book();
+  void add_run_to_minute();
   void note_places();
   void note_donors();
   void note_limits(reactor::Instant now, const actors::Pool& real);
@@ -104,6 +108,7 @@ class Shadow {
   Tail tail_;                   ///< only in a dry run
   reactor::Duration waited_{};  ///< for the real hosts to report
   std::unique_ptr<Run> run_;
+  std::map<std::string, actors::ports::Joules> open_minute_;  ///< by host, of runs that have ended
 };
 
 /// The VMs and settings that keep hosts awake in the shadow: a sentence for each, by a key that

@@ -5,6 +5,7 @@
 #include <map>
 #include <nlohmann/json.hpp>
 
+#include "drivers/web/embedded.h"
 #include "tools/sim/report/naming.h"
 
 namespace report {
@@ -194,29 +195,15 @@ void time_axis(Json& out, const Report& report) {
   }
 }
 
-constexpr std::string_view kDataGoesHere = "{{data}}";
-
-// Escapes `<`, because only this character can end the <script> element that holds the JSON.
-std::string script_safe(const std::string& json) {
-  std::string out;
-  out.reserve(json.size());
-  for (const char c : json) {
-    if (c == '<')
-      out += "\\u003c";
-    else
-      out += c;
-  }
-  return out;
-}
-
 }  // namespace
 
 Json page_data(const Report& report) {
   const Naming naming = choose_names(report);
-  Json out{{"scenario", report.scenario},    {"version", report.version},
-           {"command", report.command},      {"seed", report.seed},
-           {"begin", report.begin_s},        {"reference", report.reference},
-           {"measured", report.measured_pct}};
+  Json out{{"scenario", report.scenario},
+           {"version", report.version},
+           {"command", report.command},
+           {"seed", report.seed},
+           {"reference", report.reference}};
   time_axis(out, report);
   name_pool(out, report.pool, naming);
   const Pictures pictures{report.pool, naming};
@@ -227,15 +214,10 @@ Json page_data(const Report& report) {
 }
 
 std::string page(const Report& report) {
-  const std::string_view whole = embedded_page();
-  const std::size_t at = whole.find(kDataGoesHere);
   // Names come from outside: bytes that are no UTF-8 are replaced.
   const std::string data =
       page_data(report).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
-  std::string out{whole.substr(0, at)};
-  out += script_safe(data);
-  out += whole.substr(at + kDataGoesHere.size());
-  return out;
+  return drivers::web::with_data(embedded_page(), data);
 }
 
 }  // namespace report

@@ -12,7 +12,7 @@ namespace report {
 
 std::string page(const Report& report);
 
-// Writes a report as JSON for the page's scripts (page/data.js). To save space, hosts and VMs
+// Writes a report as JSON for the page's scripts (page/data.ts). To save space, hosts and VMs
 // without a shown name are summed, and series of numbers are stored as differences.
 nlohmann::ordered_json page_data(const Report& report);
 

@@ -1,6 +1,5 @@
 // The data that report.html shows: the figures of all runs, and one run of each mode second by
-// second (recorder.h). It does not depend on how a run was made. A real pool is a report with one
-// run, and without CPU.
+// second (recorder.h). It does not depend on how a run was made.
 //
 // A Recording holds only integers: CPU in millionths of a core, power in tenths of a watt.
 #pragma once
@@ -25,8 +24,7 @@ struct Pool {
   std::vector<std::string> vms;
 };
 
-/// One value for each bucket of time. `low` and `high` are empty if a bucket is one second, and for
-/// a real pool.
+/// One value for each bucket of time. `low` and `high` are empty if a bucket is one second.
 struct Track {
   std::vector<std::int32_t> low, mean, high;
 };
@@ -91,11 +89,9 @@ struct Mode {
 
 struct Report {
   std::string scenario, version;
-  std::string command;            ///< the command that makes this whole report again
-  std::int64_t seed = 0;          ///< of the runs shown
-  std::int64_t begin_s = 0;       ///< start time of a real report, since 1970; 0: simulated
-  std::int64_t measured_pct = 0;  ///< of a real pool: share of its time with watt meters
-  std::string reference;          ///< where the modes' references come from: "the paper's Table IV"
+  std::string command;    ///< the command that makes this whole report again
+  std::int64_t seed = 0;  ///< of the runs shown
+  std::string reference;  ///< where the modes' references come from: "the paper's Table IV"
   Pool pool;
   std::vector<Mode> modes;  ///< in the order of the table
 };
