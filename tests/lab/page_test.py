@@ -24,7 +24,7 @@ class OpenPage(PoolTest):
         os.makedirs(f"{self.lab.folder}/nemuri", 0o700, exist_ok=True)
         self.config = pathlib.Path(self.lab.folder, "nemuri/conf.yaml")
         self.config.write_text(self.lab.conf({**SETTINGS, "hosts": self.lab.equal_hosts(awake=2)}), encoding="utf-8")
-        self.lab.boot(self.guests, ())
+        self.lab.boot(self.guests, ["--persistent"])
         for vm in self.guests:
             self.lab.load(vm, IDLE)
         self.lab("standby")
