@@ -7,7 +7,6 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
-#include <charconv>
 #include <cstring>
 #include <ctime>
 #include <filesystem>
@@ -100,25 +99,29 @@ std::string line_of(const EnergyEntry& entry) {
 class Fields {
  public:
   explicit Fields(std::string_view line) : rest_(line) {}
-  std::string_view text() { return take(std::min(rest_.find(','), rest_.size())); }
+  std::string_view text() {
+    const std::size_t length = std::min(rest_.find(','), rest_.size());
+    const std::string_view out = rest_.substr(0, length);
+    rest_.remove_prefix(std::min(length + 1, rest_.size()));
+    return out;
+  }
+  // Parses a number without a sign. A report calls this for millions of fields.
   std::int64_t number() {
     std::int64_t value = 0;
-    const char* last = rest_.data() + rest_.size();
-    const auto [end, error] = std::from_chars(rest_.data(), last, value);
-    const bool fills_field = error == std::errc{} && (end == last || *end == ',');
-    good_ = good_ && fills_field && value >= 0 && value <= actors::kMaxAmount;
-    take(static_cast<std::size_t>(end - rest_.data()));
+    std::size_t length = 0;
+    for (; length < rest_.size() && is_digit(rest_[length]) && value <= actors::kMaxAmount;
+         ++length)
+      value = value * 10 + (rest_[length] - '0');
+    const bool fills_field = length > 0 && (length == rest_.size() || rest_[length] == ',');
+    good_ = good_ && fills_field && value <= actors::kMaxAmount;
+    rest_.remove_prefix(std::min(length + 1, rest_.size()));
     return good_ ? value : 0;
   }
   bool is_empty() const { return rest_.empty(); }
   bool good() const { return good_; }
 
  private:
-  std::string_view take(std::size_t length) {
-    const std::string_view out = rest_.substr(0, length);
-    rest_.remove_prefix(std::min(length + 1, rest_.size()));
-    return out;
-  }
+  static bool is_digit(char c) { return c >= '0' && c <= '9'; }
 
   std::string_view rest_;
   bool good_ = true;
@@ -156,6 +159,8 @@ std::int64_t read_entries(const std::string& path, const Period& day, const auto
   std::string line;
   std::getline(in, line);  // names of the columns
   for (EnergyEntry entry; std::getline(in, line);) {
+    if (line.ends_with('\r')) line.pop_back();  // an editor on Windows has saved the file
+    if (line.empty()) continue;
     if (const Duration at = time_of(line); day.has(at) && !is_wanted(at)) continue;
     if (!parse_line(line, entry))
       ++damaged;

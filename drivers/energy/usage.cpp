@@ -92,21 +92,30 @@ class UsageSums {
     return out;
   }
 
+  // Each minute lists its hosts in the same order, so most lookups need no hash.
   std::size_t index_of(const std::string& name) {
+    ++last_index_;
+    if (last_index_ < totals_.size() && totals_[last_index_].first == name) return last_index_;
     const auto [found, is_new] = indexes_.try_emplace(name, totals_.size());
     if (is_new) totals_.emplace_back(name, Joules{});
-    return found->second;
+    last_index_ = found->second;
+    return last_index_;
   }
 
-  // Most entries belong to the newest step.
+  // Most entries have the time of the one before them.
   std::vector<Cell>& cells_at(Duration at) {
-    return steps_.try_emplace(steps_.end(), at / step_ * step_)->second;
+    if (last_cells_ == nullptr || at != last_at_) last_cells_ = &steps_[at / step_ * step_];
+    last_at_ = at;
+    return *last_cells_;
   }
 
   Duration step_;
   std::unordered_map<std::string, std::size_t> indexes_;  ///< into `totals_` and each step's cells
   std::vector<std::pair<std::string, Joules>> totals_;
   std::map<Duration, std::vector<Cell>> steps_;  ///< by their beginning
+  std::size_t last_index_ = 0;
+  Duration last_at_{};
+  std::vector<Cell>* last_cells_ = nullptr;  ///< in `steps_`
   bool counts_all_moves_ = true, has_hours_ = false;
 };
 

@@ -110,6 +110,16 @@ TEST_CASE("usage: a day with a damaged line keeps its other lines, and each read
   CHECK(pool.usage(0h, 30 * kDay).sum.total() == 60);
 }
 
+TEST_CASE("usage: the line ends of Windows and empty lines change nothing") {
+  const Files pool;
+  std::string line = to_lines({entry(0min, "a", Cause::idle, 1)});
+  line.insert(line.size() - 1, "\r");
+  std::filesystem::create_directory(pool.folder.file("energy"));
+  std::ofstream{pool.folder.file("energy/2026-01-01.csv")} << "names\r\n" << line << "\r\n\n";
+  CHECK(pool.usage(0h, 1h).sum.total() == 60);
+  CHECK(pool.usage(0h, 1h).damaged_lines == 0);
+}
+
 TEST_CASE("usage: a gap has no point, and a part of a minute has its true power") {
   const Files pool;
   pool.add({entry(0min, "a", Cause::idle, 100), entry(0min, "b", Cause::sleep, 10),
