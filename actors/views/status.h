@@ -9,7 +9,8 @@ namespace actors {
 
 /// Leaves the ControlPlane empty, because only the daemon knows it.
 api::Status status_of(reactor::Instant now, const Reconciler& reconciler);
-/// Also has the results of unrecovered() and without_failover().
+/// Like the above, but also lists the VMs that a dead host has taken with it, and warns of VMs
+/// without failover. Only the saved definitions know these.
 api::Status status_of(reactor::Instant now, const Reconciler& reconciler,
                       const ports::Definitions& definitions);
 /// The VMs that ran on a dead host, and that no host has since.

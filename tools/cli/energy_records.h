@@ -9,7 +9,8 @@
 namespace tools::cli {
 
 struct EnergyRecords {
-  /// None: conf.yaml has faults, which this has printed.
+  /// Loads the settings, and works out the period. If conf.yaml has faults, prints them and returns
+  /// none.
   static std::optional<EnergyRecords> find(const char* command, const EnergyOptions& options);
 
   void warn_of(std::int64_t damaged_lines) const;
