@@ -112,7 +112,7 @@ ROW(may_be_on,
 ROW(reserve_wanted,
     "woken as a reserve for new VMs, growing load or a failed host"),
 ROW(booted_instead,
-    "the host booted instead of resuming: it was reset or lost power while asleep, and its "
+    "the host booted instead of resuming: it was reset or has lost its power, and its "
     "memory is lost"),
 ROW(same_machine,
     "left alone: this name leads to the same machine as {about}; check its libvirt_uri in "
@@ -293,6 +293,9 @@ ROW(faulty_label, "stays on its host, because it has {detail}"),
 ROW(excluded, "left alone: see `manage` and `exclude` in conf.yaml, and the label `manage=no`"),
 ROW(movable_again, "can be migrated again"),
 ROW(stopped, "stopped on {about}: {detail}"),
+ROW(ended_unseen,
+    "was off when {about} answered again, and nobody had shut it down; that host has probably "
+    "crashed; type `nemuri start {vm}`"),
 ROW(migrated_away, "stopped on {about}: migrated by you or another program"),
 ROW(moves_to, "moves to {about}"),
 ROW(broken_in_postcopy,

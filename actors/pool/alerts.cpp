@@ -17,10 +17,11 @@ using reactor::Instant;
 
 namespace {
 
-constexpr Duration kStorageIsLate{120'000};  // after a power cut, the first starts may fail
-constexpr Duration kPeerIsLate{600'000};     // longer than a reboot of its machine
-constexpr Duration kVmsAreSilent{30'000};    // longer than a restart of libvirtd or the agent
-constexpr Duration kNoVmLeaves{1'200'000};   // a target's boot, and then 100 GiB at 1 Gbit/s
+constexpr Duration kStorageIsLate{120'000};   // after a power cut, the first starts may fail
+constexpr Duration kAutostartIsLate{60'000};  // after its host has booted
+constexpr Duration kPeerIsLate{600'000};      // longer than a reboot of its machine
+constexpr Duration kVmsAreSilent{30'000};     // longer than a restart of libvirtd or the agent
+constexpr Duration kNoVmLeaves{1'200'000};    // a target's boot, and then 100 GiB at 1 Gbit/s
 constexpr Duration kLongUse{6 * 3'600'000}, kLongFreeze{300'000};  // a frozen guest cannot write
 constexpr Duration kMountIsLost{60'000};   // longer than a remount, or a failover of its server
 constexpr Duration kSpareIsGone{120'000};  // longer than a restart of a host's libvirtd or agent
@@ -255,6 +256,7 @@ void Alerts::take_vm(Instant now, const Change& change) {
     clear(AlertKind::stranded, change.id, change.reason);
   }
   if (is_gone && (code == lost || code == left_behind)) raise(AlertKind::lost, change, now, now);
+  if (code == ended_unseen) raise(AlertKind::lost, change, now, now + kAutostartIsLate);
   if (!is_gone) clear(AlertKind::lost, change.id, change.reason);
   // A VM that is made again from a file gets a new UUID.
   for (const Open& one : open_)

@@ -17,7 +17,9 @@ void Discovery::take(const input::Connected& event) {
                           &pool_.in_state(VmState::stranded)})
     missing.insert(vms->begin(), vms->end());
   for (const ports::DomainStatus& status : event.domains) {
+    const bool ran_here = host.use.residents.contains(status.vm) && !pool_.migration_of(status.vm);
     observe(host, status);
+    if (ran_here) report_if_ended_unseen(host, status);
     missing.erase(status.vm);
   }
   for (const VmId& vm : missing)
@@ -25,6 +27,16 @@ void Discovery::take(const input::Connected& event) {
   pool_.inventory.find_old_definitions(event.host);
   pool_.inventory.outdate_recovered(event.host);
   inspector_.ask(host, event.domains);
+}
+
+// After a boot, libvirt knows no reason why a VM is off. A host may crash and boot again before its
+// own alert begins, so this line raises one for the VM. Another manager has its own rules for that.
+void Discovery::report_if_ended_unseen(const Host& host, const ports::DomainStatus& status) {
+  const bool is_off = status.state == DomainState::shut_off && !pool_.vms.contains(status.vm);
+  const bool has_reason = likely_shutoff(status) != ports::ShutoffReason::unknown;
+  if (!is_off || has_reason || pool_.settings.manager) return;
+  context_.report(status.vm, host.name(), {.code = ended_unseen, .about = host.name().text},
+                  status.name);
 }
 
 void Discovery::take(const input::DomainEvent& event) {

@@ -44,6 +44,7 @@ class Discovery {
   void observe(Host& host, const ports::DomainStatus& status);
   void at_home(const Host& host, const ports::DomainStatus& status);
   void gone(Host& host, const ports::DomainStatus& status);
+  void report_if_ended_unseen(const Host& host, const ports::DomainStatus& status);
   void duplicate(const HostId& host, const VmId& vm);
   void seek(const VmId& vm, Host& left);
   void review_copy(Host& host, const VmId& id);

@@ -67,7 +67,7 @@ groups:
       - alert: NemuriVmLost
         expr: nemuri_alert{alert="lost"}
         annotations:
-          summary: VM {{ $labels.name }} was lost during a migration, or with its host. `nemuri recover {{ $labels.id }}` starts it again.
+          summary: VM {{ $labels.name }} was lost during a migration, or with its host. `nemuri status` names the command that starts it again.
 
       - alert: NemuriVmRunsTwice
         expr: nemuri_alert{alert="twice"}

@@ -54,6 +54,38 @@ TEST_CASE("alerts: a host with VMs hangs, and its BMC says on") {
   CHECK(sent(world) == Sent{"unreachable wh1 raised", "unreachable wh1 cleared"});
 }
 
+TEST_CASE("alerts: a host crashes, and boots before its own alert begins") {
+  World world = awake_pool();
+  world.add("stopped", "wh1");
+  world.run(15s);
+  world.shut_off("stopped");
+  world.run(5s);
+  world.fail("wh1", FaultKind::host_crash);
+  world.run(5s);
+  world.mend("wh1", FaultKind::host_crash);
+  REQUIRE(world.run_until([&] { return world.vm_state("a") == VmState::gone; }, 1min));
+  world.add("b", "wh1");  // as its autostart would
+  world.run(2min);
+  CHECK(sent(world) == Sent{"lost a raised"});
+  CHECK(to_text(world.reconciler().alerts().open().at(0).reason).ends_with("`nemuri start a`"));
+  world.add("a", "wh1");
+  world.run(15s);
+  CHECK(sent(world) == Sent{"lost a raised", "lost a cleared"});
+  world.check_replays();
+}
+
+TEST_CASE("alerts: a VM that was shut down while its libvirt was out of reach is not lost") {
+  World world = awake_pool();
+  world.fail("wh1", FaultKind::link_lost);
+  world.run(10s);
+  world.sim().wish(world.vm_at("a"), drivers::sim::Wish::off);
+  world.sim().end(world.host_at("wh1"), world.vm_at("a"), ports::ShutoffReason::shut_down);
+  world.mend("wh1", FaultKind::link_lost);
+  world.run(3min);
+  REQUIRE(world.vm_state("a") == VmState::gone);
+  CHECK(sent(world).empty());
+}
+
 TEST_CASE("alerts: an empty host may be silent for a reboot, and in maintenance") {
   for (const bool maintained : {false, true}) {
     World world = awake_pool();
