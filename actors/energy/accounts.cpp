@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "actors/pool/reachability.h"
+
 namespace actors {
 
 using reactor::Instant;
@@ -18,8 +20,9 @@ bool is_awake(const Host& host) {
 }
 
 // The power state of an unreachable host is not known.
-std::optional<Cause> cause_of(HostState state) {
-  switch (state) {
+std::optional<Cause> cause_of(const Host& host) {
+  if (went_down_with_vms(host)) return std::nullopt;
+  switch (host.actor.state()) {
     case HostState::awake: return Cause::idle;
     case HostState::asleep: return Cause::sleep;
     case HostState::suspending:
@@ -143,7 +146,7 @@ void EnergyAccounts::book(Instant now, const Second& second) {
   account.milliwatts = meter ? meter : estimate(account, second);
   if (!account.milliwatts) return;
   if (meter) learn(now, account, second);
-  const bool saves = cause_of(host.actor.state()).value_or(Cause::idle) != Cause::idle;
+  const bool saves = cause_of(host).value_or(Cause::idle) != Cause::idle;
   const std::int64_t base =
       is_awake(host) ? std::min(idle(account), *account.milliwatts) : idle(account);
   const std::int64_t work =
@@ -155,7 +158,7 @@ void EnergyAccounts::book(Instant now, const Second& second) {
         doing(account, second));
   const Duration time = account.used.energy().covered - covered;
   account.busy += time * second.used / second.capacity;
-  if (host.actor.state() == HostState::asleep) account.slept += time;
+  if (cause_of(host) == Cause::sleep) account.slept += time;
   if (is_awake(host)) account.waited += time * host.load.cpu_wait().count / 1'000;
 }
 
@@ -182,7 +185,7 @@ std::int64_t EnergyAccounts::extra(const HostAccount& account, std::int64_t used
 
 std::optional<std::int64_t> EnergyAccounts::estimate(const HostAccount& account,
                                                      const Second& second) const {
-  const auto cause = cause_of(second.host.actor.state());
+  const auto cause = cause_of(second.host);
   if (!cause) return std::nullopt;
   const HostActor& host = second.host.actor;
   if (*cause == Cause::sleep) return asleep(account, second.host);
@@ -220,9 +223,8 @@ Doing EnergyAccounts::doing(const HostAccount& account, const Second& second) {
     own -= shares_.back().cpu.count;
   }
   own = std::max(own, std::int64_t{0});
-  Doing out{.state = cause_of(host.actor.state()).value_or(Cause::idle),
-            .idle_mw = idle(account),
-            .vms = shares_};
+  Doing out{
+      .state = cause_of(host).value_or(Cause::idle), .idle_mw = idle(account), .vms = shares_};
   if (host.use.moves > 0)
     out.migration_mw = extra(account, second.used, second.capacity) -
                        extra(account, second.used - own, second.capacity);

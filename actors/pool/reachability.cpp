@@ -14,6 +14,11 @@ Reachability reachability_on(reactor::Instant now, const Pool& pool, const Host&
   return is_off ? Reachability::stopped : Reachability::unreachable;
 }
 
+bool went_down_with_vms(const Host& host) {
+  const HostState state = host.actor.state();
+  return (state == HostState::asleep || state == HostState::waking) && !host.use.residents.empty();
+}
+
 std::string_view shown_state(reactor::Instant now, const Pool& pool, const Vm& vm) {
   const Reachability reachability = reachability_on(now, pool, pool.hosts.at(vm.actor.host()));
   const bool has_other_host =

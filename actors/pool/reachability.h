@@ -9,6 +9,10 @@ namespace actors {
 
 ports::Reachability reachability_on(reactor::Instant now, const Pool& pool, const Host& host);
 
+/// True if the host counts as asleep or waking, although nemuri has not emptied it. Most BMCs do
+/// not tell S3 from off, so a dead host with S3 has these states while nemuri tries to wake it.
+bool went_down_with_vms(const Host& host);
+
 /// The state of a VM for people and their scripts: that of its actor, or `unreachable` or
 /// `stopped`.
 std::string_view shown_state(reactor::Instant now, const Pool& pool, const Vm& vm);

@@ -152,6 +152,30 @@ vms: [{name: "vm{n}", count: 2, on: h, memory: 1GiB, load: [{at: 0s, cpu: 100%}]
   CHECK(within(accounts.sum().waited_ms, 10'000, 2));  // each VM waits half of the time
 }
 
+TEST_CASE("energy accounts: a dead host with S3 saves nothing while nemuri tries to wake it") {
+  for (const bool metered : {true, false}) {
+    Simulation run{std::get<Scenario>(read_scenario(R"(
+length: 20m
+link: {bandwidth_mb_s: 100}
+hosts: [{name: h, cores: 1, memory: 16GiB}]
+vms: [{name: vm, on: h, memory: 1GiB, load: [{at: 0s, cpu: 10%}]}]
+faults: [{kind: host_dead, host: h, at: 30s}]
+)"))};
+    EnergyAccounts accounts{actors::ports::PowerModel{}};
+    if (metered) run.models().meter().watch(accounts);
+    bool was_woken = false;
+    for (Duration at{1'000}; at <= Duration{600'000}; at += Duration{1'000}) {
+      run.run_until(Instant{at});
+      const actors::Pool& pool = run.reconciler().pool();
+      accounts.book(Instant{at}, pool);
+      was_woken |= pool.hosts.at({"h"}).actor.state() == actors::HostState::waking;
+    }
+    REQUIRE(was_woken);
+    CHECK(within(accounts.sum().all_awake, accounts.sum().total(), 1));
+    CHECK(accounts.sum().asleep_ms == 0);
+  }
+}
+
 TEST_CASE("energy accounts: random gaps and impossible readings never count as measured") {
   Simulation run{std::get<Scenario>(read_scenario(kSteps))};
   EnergyAccounts accounts{actors::ports::PowerModel{}};
