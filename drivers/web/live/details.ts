@@ -1,5 +1,6 @@
 // The answers that only some views need. A view asks for them while it is drawn, and is drawn again
-// when they have come.
+// when the first one for a path has come. A later one waits for the next drawing, which follows
+// within two seconds, because each drawing of a large pool costs the browser much CPU.
 
 import { ask } from "./connection";
 
@@ -41,6 +42,7 @@ export class Details {
 
   // After a failure, the next answer about the pool leads to another try. "Not found" is an answer.
   async #load(path: string, revision: string, entry: Entry): Promise<void> {
+    const isFirst = entry.revision === undefined;
     entry.isLoading = true;
     try {
       const response = await ask(path);
@@ -52,6 +54,6 @@ export class Details {
     } finally {
       entry.isLoading = false;
     }
-    this.#arrived();
+    if (isFirst) this.#arrived();
   }
 }

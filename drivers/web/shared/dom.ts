@@ -74,6 +74,7 @@ function patchNode(old: Node, wanted: Node): void {
   if (old instanceof SelfUpdating && wanted instanceof SelfUpdating) {
     old.updateFrom(wanted);
   } else if (old instanceof Element && wanted instanceof Element) {
+    if (old.isEqualNode(wanted)) return; // much faster than the comparison below
     patchAttributes(old, wanted);
     patchChildren(old, [...wanted.childNodes]);
   } else if (old.nodeValue !== wanted.nodeValue) {

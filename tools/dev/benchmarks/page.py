@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 """Measures `nemuri energy`, `nemuri report` and the live page, for 100 hosts with 2 000 VMs and a year of energy."""
+import contextlib
 import json
 import os
 import pathlib
@@ -12,6 +13,7 @@ import sys
 import tempfile
 import time
 import urllib.request
+from collections.abc import Iterator
 from typing import Any
 
 REPO = pathlib.Path(__file__).resolve().parents[3]
@@ -19,6 +21,7 @@ Browser: Any = runpy.run_path(str(REPO / "tests/report/browser.py"))["Browser"]
 
 NEMURI = os.environ["NEMURI"]
 HOSTS, VMS, DAYS, IDLE_SECONDS = 100, 2000, 366, 60
+TAIL_BYTES = 60 << 20
 SCENARIO = f"""length: 1h
 link: {{bandwidth_mb_s: 1250}}
 hosts: [{{name: "host{{n}}", count: {HOSTS}, cores: 8, memory: 32GiB}}]
@@ -96,27 +99,51 @@ def measure_page(page: str) -> dict[str, object]:
             out[f"browser_cpu_pct {view}"] = round(100 * (cpu_of_group(browser.driver.pid) - before) / IDLE_SECONDS, 1)
     finally:
         browser.close()
-    paths = ("pool", "past", "past/vm7", "past/host7", "explain/vm7", "energy/day", "energy/month")
-    return {**out, "answer_ms": {path: answer_ms(page, path) for path in paths}}
+    return out
 
 
-def main(folder: pathlib.Path) -> None:
+def fill_tail(state: pathlib.Path) -> None:
+    """Repeats the lines of the tail in Redis, until the next controller finds a tail of the largest default size."""
+    lines = subprocess.check_output([NEMURI, "replay", "--tail", "--json", "--state-dir", state]).splitlines(True)
+    entries = [b"".join(lines[first:first + 100]) for first in range(0, len(lines), 100)]
+    repeats = TAIL_BYTES // sum(map(len, entries))
+    words = [(b"XADD", b"nemuri:{default}:tail", b"*", b"lines", entry) for entry in entries * repeats]
+    protocol = b"".join(b"*5\r\n" + b"".join(b"$%d\r\n%b\r\n" % (len(word), word) for word in one) for one in words)
+    subprocess.run(["redis-cli", "-s", state / "redis/redis.sock", "--user", "nemuri-controller", "--pipe"],
+                   input=protocol, stdout=subprocess.DEVNULL, check=True,
+                   env={**os.environ, "REDISCLI_AUTH": (state / "secrets/controller").read_text().strip()})
+
+
+@contextlib.contextmanager
+def live_page(folder: pathlib.Path) -> Iterator[str]:
+    """Runs the pool, and gives the address of its page when all days are summed up."""
     state, log = folder / "state", folder / "log"
-    state.mkdir(mode=0o700)
-    write_energy(state / "energy")
-    (folder / "scenario.yaml").write_text(SCENARIO)
     command = [NEMURI, "run", "--simulate", str(folder / "scenario.yaml"), "--state-dir", str(state)]
     with log.open("w") as errors, subprocess.Popen(command, stderr=errors) as controller:
         try:
-            while len(list(state.glob("energy/hours/*.csv"))) < DAYS:
+            while "page is at" not in log.read_text() or len(list(state.glob("energy/hours/*.csv"))) < DAYS:
                 if controller.poll() is not None:
                     sys.exit(log.read_text())
                 time.sleep(1)
-            print("page:", json.dumps(measure_page(re.findall(r"page is at (\S+)", log.read_text())[0])), flush=True)
+            yield re.findall(r"page is at (\S+)", log.read_text())[0]
         finally:
             for _ in range(2):  # the second signal does not wait for migrations
                 controller.terminate()
                 time.sleep(1)
+
+
+def main(folder: pathlib.Path) -> None:
+    state = folder / "state"
+    state.mkdir(mode=0o700)
+    write_energy(state / "energy")
+    (folder / "scenario.yaml").write_text(SCENARIO)
+    with live_page(folder) as page:
+        print("page:", json.dumps(measure_page(page)), flush=True)
+        fill_tail(state)
+    with live_page(folder) as page:
+        time.sleep(20)  # the controller reads the tail back, and meets its hosts
+        paths = ("pool", "past", "past/vm7", "past/host7", "explain/vm7", "energy/day", "energy/month")
+        print("answer_ms:", json.dumps({path: answer_ms(page, path) for path in paths}), flush=True)
     report = ("report", "--out", str(folder / "report.html"))
     commands = [("energy", "--since", "24h"), ("energy", "--since", "30d"), (*report, "--month", "last"),
                 ("energy", "--since", "365d"), (*report, "--since", "365d")]
