@@ -44,7 +44,8 @@ SleepMode sleep_mode(const HostConfig& config, const ports::HostFacts& facts) {
 
 std::string how_it_sleeps(const HostConfig& config, const PowerSettings& settings,
                           const ports::HostFacts& facts) {
-  if (config.wake_methods.empty()) return "never sleeps, because nemuri has no way to wake it";
+  if (!config.may_sleep && config.wake_methods.empty())
+    return "never sleeps, because nemuri has no way to wake it";
   if (!config.may_sleep || never_sleeps(config, settings)) return "never sleeps, as conf.yaml says";
   if (config.sleeps_on_duty ? std::ranges::count(facts.duties, ports::kControllerDuty) > 0
                             : !facts.duties.empty())

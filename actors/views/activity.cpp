@@ -182,13 +182,15 @@ std::string_view vm_in(std::string_view text) {
   return text.substr(0, text.find('"'));
 }
 
-// Before its first line, the host was in the state that this line leaves.
+// Before its first change, the host was in the state that this change leaves. But each controller
+// begins with all hosts as `unreachable`, and that says nothing about them.
 std::vector<PastStay> states_of(const FoundLines& found, HostState present) {
   std::vector<PastStay> out;
   for (const TailLine& line : found.lines) {
-    if (!is_one_of<HostState>(line.to)) continue;
-    if (out.empty()) out.push_back({found.complete_from, line.from});
-    if (out.back().where != line.to) out.push_back({line.wall, line.to});
+    if (!is_one_of<HostState>(line.to) || line.from == line.to) continue;
+    if (out.empty() && line.from != name_of(HostState::unreachable))
+      out.push_back({found.complete_from, line.from});
+    if (out.empty() || out.back().where != line.to) out.push_back({line.wall, line.to});
   }
   if (out.empty()) out.push_back({found.complete_from, std::string{name_of(present)}});
   return out;

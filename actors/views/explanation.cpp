@@ -81,7 +81,7 @@ class Explainer {
     else if (const auto why = why_stays({now_, pool_, id, Motive::drain}))
       say("now", *why);
     else
-      say("now", why_it_asks(id, vm));
+      say_that_it_asks(id, vm);
     if (pool_.settings.reclaim) say("memory", about_memory(id, vm));
     if (vm.last_error) say("earlier", *vm.last_error);
     if (vm.requirements) say_labels(vm.requirements->labels);
@@ -159,17 +159,19 @@ class Explainer {
   }
 
   std::string about_residents(const Host& host) const {
-    if (host.use.residents.empty()) return {};
-    if (pool_.settings.power.failover_hosts == 0 || host.actor.in_maintenance())
-      return "; these are here:";
-    return "; they leave only if enough memory stays awake for power.failover_hosts:";
+    const bool keeps_spare = pool_.settings.power.failover_hosts > 0;
+    if (host.use.residents.empty() || !keeps_spare || host.actor.in_maintenance()) return {};
+    return "; they leave only if enough memory stays awake for power.failover_hosts";
   }
 
   // An idle VM's actor does not follow its load, so the figure comes from its host.
-  Reason why_it_asks(const VmId& id, const Vm& vm) const {
+  void say_that_it_asks(const VmId& id, const Vm& vm) {
     Reason why = vm.actor.why_it_asks(pool_.settings);
     if (const auto average = pool_.average(id)) why.values.front() = average->count;
-    return why;
+    say("now", why);
+    if (follows_paper(pool_.settings) || !vm.actor.target().text.empty()) return;
+    const std::string more = "see `nemuri explain " + shell_word(vm.actor.host().text) + "`";
+    say("policy", "moves it when that lets a host sleep, or prevents an overload; " + more);
   }
 
   Why about_memory(const VmId& id, const Vm& vm) const {

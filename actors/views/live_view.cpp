@@ -1,6 +1,7 @@
 #include "actors/views/live_view.h"
 
 #include "actors/base/text.h"
+#include "actors/pool/reachability.h"
 #include "actors/ports/broker.h"
 #include "actors/views/status.h"
 
@@ -18,6 +19,15 @@ bool is_shown_as_paused(const Pool& pool, const api::VmStatus& vm) {
   return rests && pool.inventory.at(vm.id).on(vm.host).state == ports::DomainState::paused;
 }
 
+// The status has a list of its own for the inhibitors, and the page has none.
+bool is_kept_in_place(const api::Wait& wait) {
+  return wait.code == ReasonCode::inhibited || wait.code == ReasonCode::in_use;
+}
+
+std::string with_time_left(const api::Wait& wait) {
+  return wait.why + (wait.clears_in ? " (" + age_text(*wait.clears_in) + " to go)" : "");
+}
+
 LiveVm live_vm(const Pool& pool, const api::VmStatus& vm) {
   LiveVm out{.id = vm.id,
              .name = vm.name,
@@ -28,7 +38,7 @@ LiveVm live_vm(const Pool& pool, const api::VmStatus& vm) {
              .vcpus = vm.vcpus,
              .memory = vm.max_memory};
   if (vm.cpu_wait >= api::kNotableCpuWait) out.cpu_wait = vm.cpu_wait;
-  if (vm.notable && vm.waits) out.note = vm.waits->why;
+  if (vm.waits && (vm.notable || is_kept_in_place(*vm.waits))) out.note = with_time_left(*vm.waits);
   if (const Migration* migration = pool.migration_of(vm.id))
     if (const auto copy = precopy_status(*migration)) out.note = to_text(*copy);
   return out;
@@ -44,8 +54,7 @@ LiveVm live_vm(const Pool& pool, const api::InactiveVmStatus& vm) {
 }
 
 std::optional<std::string> note_on(const api::HostStatus& host, const EnergyAccounts& accounts) {
-  if (host.maintenance) return std::nullopt;  // the page says so itself
-  if (host.waits) return (host.waits->code ? "" : "waits for ") + host.waits->why;
+  if (host.waits) return (host.waits->code ? "" : "waits for ") + with_time_left(*host.waits);
   const auto meter = accounts.meters().find(host.name.text);
   if (meter != accounts.meters().end() && !meter->second.refused.empty())
     return "its watt meter fails; see `nemuri status --meters`";
@@ -73,6 +82,28 @@ LiveHost live_host(const Pool& pool, const EnergyAccounts& accounts, const api::
           .note = note_on(host, accounts)};
 }
 
+// Between the attempts to wake it, a failed host has states that look harmless.
+void show_failure(Instant now, const Host& host, const std::vector<Alert>& alerts, LiveHost& out) {
+  if (out.state != HostState::asleep && out.state != HostState::waking) return;
+  const auto alert = std::ranges::find_if(alerts, [&](const Alert& one) {
+    return one.kind == AlertKind::faulty && one.id == host.name().text;
+  });
+  if (alert == alerts.end() && !went_down_with_vms(host)) return;
+  if (out.state == HostState::waking) out.note = "nemuri tries to wake it";
+  if (went_down_with_vms(host)) {
+    out.state = HostState::unreachable;
+    out.age = now - host.load.sampled_at().value_or(host.actor.since());
+  } else {
+    out.state = HostState::faulty;
+    out.age = now - alert->since;
+  }
+}
+
+bool is_lost(const VmId& vm, const std::vector<Alert>& alerts) {
+  return std::ranges::any_of(
+      alerts, [&](const Alert& one) { return one.kind == AlertKind::lost && one.id == vm.text(); });
+}
+
 std::string command_for(const Alert& alert) {
   if (const auto vm = VmId::parse(alert.id); vm && alert.actor == ActorKind::vm)
     return "nemuri explain " + vm_word(alert.name, *vm);
@@ -94,21 +125,25 @@ LiveView live_view(Instant now, const Controller& controller, const EnergyAccoun
                .notes = status.warnings};
   if (status.repair) out.notes.push_back("A repair is at work: " + *status.repair);
   if (status.reboot) out.notes.push_back("Reboot: " + *status.reboot);
-  for (const Alert& alert : controller.reconciler().alerts().open())
+  const std::vector<Alert> alerts = controller.reconciler().alerts().open();
+  for (const Alert& alert : alerts)
     out.alerts.push_back({.actor = alert.actor,
                           .id = alert.id,
                           .name = alert.name,
                           .age = now - alert.since,
                           .text = to_text(alert.reason),
                           .command = command_for(alert)});
-  for (const api::HostStatus& host : status.hosts)
+  for (const api::HostStatus& host : status.hosts) {
     out.hosts.push_back(live_host(pool, accounts, host));
+    show_failure(now, pool.hosts.at(host.name), alerts, out.hosts.back());
+  }
   for (const api::VmStatus& vm : status.vms)
     out.vms.push_back(live_vm(pool, vm));
   const auto lost_with_host = unrecovered(pool, controller.definitions());
   for (const api::InactiveVmStatus& vm : status.shut_off) {
     out.vms.push_back(live_vm(pool, vm));
-    if (std::ranges::contains(lost_with_host, vm.id, &api::InactiveVmStatus::id))
+    if (is_lost(vm.id, alerts) ||
+        std::ranges::contains(lost_with_host, vm.id, &api::InactiveVmStatus::id))
       out.vms.back().state = name_of(ports::Reachability::stopped);
   }
   return out;

@@ -107,6 +107,23 @@ TEST_CASE("activity: a move outlives its controller") {
   CHECK(moves_in(past).at(0).state == MoveState::moved);
 }
 
+TEST_CASE("activity: the start of a controller is no time in which a host did not answer") {
+  RecordedTail tail;
+  const auto add = [&](const char* from, const char* to) {
+    tail.add({ActorKind::host, "h1", "h1", from, to, {.code = ReasonCode::first_seen}, {}, "h1"});
+  };
+  for (int start = 0; start < 2; ++start) {
+    add("unreachable", "unreachable");
+    add("unreachable", "awake");
+  }
+  add("awake", "unreachable");
+  const auto stays = past_of_host(tail.source(), {"h1"}, HostState::unreachable).stays;
+  REQUIRE(stays.size() == 2);
+  CHECK(stays[0].where == "awake");
+  CHECK(stays[1].where == "unreachable");
+  CHECK(stays[1].from == 4s);
+}
+
 TEST_CASE("activity: the listing of many VMs after a restart pushes no move out") {
   RecordedTail tail = begun_move();
   for (int vm = 0; vm < 3'000; ++vm) {

@@ -23,7 +23,8 @@ std::string why(const World& world, const std::string& name, const std::string& 
 
 TEST_CASE("explanation: a host: who needs it, and what keeps each VM there") {
   World world = quiet_world();
-  CHECK(why(world, "wh1", "now") == "needed by 2 VMs; these are here:");
+  CHECK(why(world, "wh1", "now") == "needed by 2 VMs");
+  CHECK(why(world, "a", "policy").ends_with("see `nemuri explain wh1`"));
   CHECK(why(world, "wh1", "a") == "has a place only on an empty host: s1");
   CHECK(why(world, "s1", "now") == "no VM needs it");
 }

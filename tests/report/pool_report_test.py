@@ -75,7 +75,7 @@ class Report(unittest.TestCase):
                          "That saved 67 kWh (41 %), 20 EUR and 27 kg of CO2.")
         self.assertRegex(self.browser.text("#basis"), "^Measured ")
         self.assertNotIn("left out", self.browser.text("#basis"))
-        self.assertIn("1.0 of 2", self.browser.text(".tiles"))
+        self.assertRegex(self.browser.text(".tiles"), "Used 97 kWh 29 EUR, 39 kg of CO2 .* 1.0 of 2")
         self.assertRegex(self.browser.text("#costs"), "31 moves.* lacked 0.01 processor cores")
         self.assertRegex(self.browser.text("#hosts"),
                          r"^The 2 hosts .* srv2 100 % 7.4 kWh 66.9 kWh .* lan \(network switch\)")
@@ -100,7 +100,8 @@ class Report(unittest.TestCase):
         self.open_march()
         self.assertIn("would have used 82 kWh instead of 149. That would have saved 67 kWh (45 %)",
                       self.browser.text("#headline"))
-        self.assertRegex(self.browser.text("#basis"), "^Dry run .* really used 149 kWh")
+        self.assertRegex(self.browser.text("#basis"), "^Dry run .* really used 149 kWh in 31 days.$")
+        self.assertNotRegex(self.browser.text("main"), r"\b(took|Used|Saved)\b")
         self.assertRegex(self.nemuri("energy", "--month", "2026-03").stdout, r"would have saved +66.87 kWh .* 45 %")
 
     def test_a_young_pool_has_its_figures_in_wh(self):

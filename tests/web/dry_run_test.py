@@ -43,6 +43,7 @@ class DryRun(RunningPool):
         self.page_shows("nemuri would migrate it from h0 to h", "VM tied1 keeps h1 awake", "nemuri would put it to sleep",
                         "Hosts that would sleep 1 of 3", "with 1 move.")
         until(lambda: self.pool()["savings"]["saved_j"] > 100, "a saving")
+        until(self.totals_agree_with_minutes, "a minute has ended")
         self.run_.send_signal(signal.SIGTERM)
         self.assertEqual(self.run_.wait(LIMIT), 0)
         self.configure(dry_run="true")
@@ -57,6 +58,11 @@ class DryRun(RunningPool):
         self.configure(dry_run="false")
         self.run_real()
         self.assertIsNone(self.savings())
+
+    def totals_agree_with_minutes(self):
+        self.configure(dry_run="true")
+        answer = json.loads(self.energy("--json"))
+        return "if_acted" in answer and answer["if_acted"]["used_j"] == answer["dry_run"]["used_j"]
 
     def page_shows(self, *texts):
         browser = self.page()

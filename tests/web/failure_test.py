@@ -48,6 +48,22 @@ class DeadHost(RunningPool):
         self.assertEqual({vm["name"]: vm["state"] for vm in json.loads(done.stdout)["vms"]}["db"], "stopped")
 
 
+class CrashedHost(RunningPool):
+    """Its BMC cannot tell S3 from off, so nemuri tries to wake it. It boots at last, without its VM."""
+    scenario = os.path.join(HERE, "crash_test.yaml")
+
+    def test_the_page_shows_trouble_until_the_vm_runs_again(self):
+        browser = self.page()
+        until(lambda: "nemuri tries to wake it" in browser.text(".host.trouble"), "the host is marked")
+        self.assertIn("does not answer", browser.text(".host.trouble"))
+        self.assertEqual(self.pool()["all_awake_mw"], self.pool()["used_mw"])
+        until(lambda: "2 VMs, 1 off" in browser.text(".tiles"), "the host is back")
+        until(lambda: "nemuri start db" in browser.texts("#alerts .command"), "the alert about its VM")
+        self.assertEqual(browser.texts(".chip.trouble"), ["db stopped"])
+        subprocess.check_output([NEMURI, "start", "db", "--state-dir", self.state], timeout=LIMIT)
+        until(lambda: browser.text("#state") == "● running", "all is well")
+
+
 class StrandedVm(RunningPool):
     scenario = os.path.join(HERE, "stranded_test.yaml")
 

@@ -2,6 +2,7 @@
 import http.server
 import json
 import os
+import pathlib
 import re
 import signal
 import subprocess
@@ -14,11 +15,13 @@ from running_pool import DIRECT, HERE, LIMIT, NEMURI, RunningPool, until
 
 
 def start_proxy(address):
-    """Like nginx, it answers 502 while the server behind it is down."""
+    """It has the page at /pools/one/. Like nginx, it answers 502 while the server behind it is down."""
     class Handler(http.server.BaseHTTPRequestHandler):
         def do_GET(self):
+            if not self.path.startswith("/pools/one/"):
+                return self.send_error(404)
             try:
-                with DIRECT.open(f"http://{address}{self.path}", timeout=LIMIT) as answer:
+                with DIRECT.open(f"http://{address}{self.path.removeprefix('/pools/one')}", timeout=LIMIT) as answer:
                     status, kind, body = answer.status, answer.headers["Content-Type"], answer.read()
             except (urllib.error.URLError, OSError):
                 status, kind, body = 502, "text/html", b"<h1>Bad Gateway</h1>"
@@ -75,7 +78,7 @@ class Outage(RunningPool):
         proxy = start_proxy(self.address)
         self.addCleanup(proxy.server_close)
         self.addCleanup(proxy.shutdown)
-        browser = self.page(address=f"127.0.0.1:{proxy.server_port}")
+        browser = self.page(address=f"127.0.0.1:{proxy.server_port}/pools/one")
         move = until(lambda: browser.texts(".activities .moved"), "a move")[-1]
         self.assertIn("so that the host can sleep", move)
 
@@ -86,6 +89,7 @@ class Outage(RunningPool):
         recorded = json.loads(self.nemuri("energy", "--json"))["used_j"]
         self.start()
         self.assertEqual(self.address, address)
+        self.assertNotIn("damaged", pathlib.Path(self.log).read_text(encoding="utf-8"))
         until(lambda: self.is_current(browser), "the page returns")
 
         browser.run("location.reload()")

@@ -62,11 +62,51 @@ class Web(RunningPool):
         pool["hosts"][0].update(given_kib=4 << 20, needed_kib=1 << 20, limit_kib=8 << 20)
         self.assertIn("4.0 GiB of 8.0 GiB their guests need 1.0 GiB", self.showing(pool, "#/host/srv0").text(".tiles"))
 
+    def test_trouble_shows_before_its_alert_and_a_blind_controller_dims_the_page(self):
+        pool = {**self.pool(), "state": "leading", "alerts": []}
+        for host in pool["hosts"]:
+            host["state"] = "unreachable" if host["name"] == "srv1" else "awake"
+        self.assertEqual(self.showing(pool).text("#state"), "✕ 1 host in trouble")
+        browser = self.showing({**pool, "state": "not_leading", "why": "Redis does not answer"})
+        self.assertIn("the figures below may be old: Redis does not answer", browser.text("#trouble"))
+        self.assertTrue(browser.run("return document.querySelector('.stale') !== null"))
+
+    def test_the_search_knows_the_states_that_the_page_shows(self):
+        pool = until(lambda: self.pool()["vms"] and self.pool(), "VMs are there")
+        for host, state in zip(pool["hosts"], ("awake", "asleep", "awake", "awake")):
+            host.update(state=state, maintenance=host["name"] == "srv2")
+        pool["would_sleep"] = ["srv3"]
+        pool["vms"] = [{"id": name, "name": name, "host": "srv0", "state": "running", "cpu": cpu, "vcpus": 1, "kib": 1}
+                       for name, cpu in (("hot", 900), ("cold", 10))]
+        browser = self.showing(pool)
+        for words, found in {"asleep": "srv1", "maintenance": "srv2", "would sleep": "srv3", "busy": "hot"}.items():
+            browser.run("location.hash = '#/vms?find=' + encodeURIComponent(arguments[0])", words)
+            until(lambda: browser.texts(".found a, tbody th") == [found], f"{words} finds {found}")
+
+    def test_rows_keep_their_order_while_one_of_them_has_the_focus(self):
+        def with_loads(**loads):
+            vms = [{"id": name, "name": name, "host": "srv0", "state": "running", "cpu": cpu, "kib": 1}
+                   for name, cpu in loads.items()]
+            return {**self.pool(), "vms": vms}
+        browser = self.showing(with_loads(a=900, b=100), "#/vms?sort=Cores+used")
+        browser.run("document.querySelector('tbody a').focus()")
+        browser.run("window.madeUp.vms = arguments[0]", with_loads(a=200, b=700)["vms"])
+        until(lambda: "0.70" in browser.text("tbody"), "the new loads")
+        self.assertEqual(browser.texts("tbody th"), ["a", "b"])
+        browser.run("document.activeElement.blur()")
+        until(lambda: browser.texts("tbody th") == ["b", "a"], "the new order")
+
+    def test_the_page_of_an_older_controller_loads_itself_again(self):
+        browser = self.showing(self.pool())
+        browser.run("window.madeUp.page_version = 'newer'")
+        until(lambda: browser.run("return window.madeUp === undefined"), "the page is new")
+
     def showing(self, pool, view=""):
         """A page that gets this answer instead of the controller's."""
         browser = self.page(view)
         browser.run("""const real = fetch;
-            window.fetch = (path, options) => path === 'pool' ? Response.json(arguments[0]) : real(path, options)""",
+            window.madeUp = arguments[0];
+            window.fetch = (path, options) => path === 'pool' ? Response.json(madeUp) : real(path, options)""",
                     {**pool, "pool": "made-up"})
         until(lambda: "made-up" in browser.text("#name"), "the page has that answer")
         return browser

@@ -40,13 +40,15 @@ DryRun::DryRun(reactor::Loop& loop, drivers::os::DiskQueue& disk, EnergyLog& log
 // While the controller does not lead, the loads are old. That time does not count.
 void DryRun::second() {
   const actors::Reconciler& reconciler = controller_.reconciler();
-  if (start_of(kMinute) != minute_) close_minute();
+  if (start_of(kMinute) != minute_) {
+    close_minute();
+    save();  // at the same moment, so that the totals are the sum of the minutes
+  }
   if (!reconciler.leads()) return;
   if (!reconciler.pool().settings.dry_run) return end();
   if (!without_) begin();
   without_->second(loop_.now(), reconciler.pool());
   if (may_reclaim(reconciler.pool().settings)) with_->second(loop_.now(), reconciler.pool());
-  if (loop_.now() >= save_at_) save();
 }
 
 // The tail shows what would happen with the present settings.
@@ -63,12 +65,13 @@ void DryRun::begin() {
       read_savings(state_dir_).value_or(BothSavings{{wall_clock()}, {wall_clock()}});
   without_.emplace(earlier.without, false, tail_if(false));
   with_.emplace(earlier.with, true, tail_if(true));
-  save_at_ = {};
+  may_have_file_ = true;
+  save();
 }
 
 // The next dry run counts from its own start.
 void DryRun::end() {
-  if (std::exchange(save_at_, reactor::Instant::max()) == reactor::Instant::max()) return;
+  if (!std::exchange(may_have_file_, false)) return;
   close_minute();
   without_.reset();
   with_.reset();
@@ -81,7 +84,6 @@ void DryRun::end() {
 
 void DryRun::save() {
   if (!without_) return;
-  save_at_ = loop_.now() + std::chrono::minutes{1};
   disk_.save(kSavings, [file = savings_file(state_dir_), text = actors::json_text(savings())] {
     mkdir(file.parent_path().c_str(), 0750);
     return sim::write_file(file, text + '\n');

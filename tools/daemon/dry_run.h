@@ -95,7 +95,7 @@ class DryRun {
   const actors::Controller& controller_;
   std::function<void(const api::TailLine&)> tail_;
   std::optional<experiments::Shadow> without_, with_;  ///< `memory.reclaim`
-  reactor::Instant save_at_{};
+  bool may_have_file_ = true;   ///< of the totals; an earlier controller may have left one
   reactor::Duration minute_{};  ///< when the current one began, since 1970
   reactor::Timer timer_;
 };

@@ -21,6 +21,7 @@ EnergySums sums_of(const actors::ports::Joules& joules) {
 
 EnergyFigures figures_of(drivers::energy::Usage usage, const drivers::EnergySettings& settings) {
   EnergyFigures out{sums_of(usage.sum)};
+  out.spent = cost_of(out.used_j, settings);
   out.saved = cost_of(out.all_awake_j - out.used_j, settings);
   out.recorded = usage.recorded;
   out.moves = usage.sum.moves;

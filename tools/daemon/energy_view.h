@@ -41,7 +41,7 @@ struct EnergySums {
 };
 
 struct EnergyFigures : EnergySums {
-  EnergyCost saved{};
+  EnergyCost spent{}, saved{};
   reactor::Duration recorded{};
   std::int64_t moves = 0;
   bool counts_all_moves = true;
@@ -52,7 +52,8 @@ struct EnergyFigures : EnergySums {
   std::vector<drivers::energy::Point> points{};
   static void fields(auto& archive, auto& self) {
     EnergySums::fields(archive, self);
-    archive("saved", self.saved)("recorded_ms", self.recorded)("moves", self.moves);
+    archive("spent", self.spent)("saved", self.saved);
+    archive("recorded_ms", self.recorded)("moves", self.moves);
     archive("counts_all_moves", self.counts_all_moves)("waited_ms", self.waited_ms);
     archive("causes_j", self.causes_j)("hosts", self.hosts)("switches", self.switches);
     archive("step_ms", self.step)("points", self.points);

@@ -1,11 +1,11 @@
 // The live page of a running pool, and /metrics. The page asks for these paths:
 //
-//   /pool               the whole pool now; a standby answers with the status 503
-//   /leads              nothing, but the page of another controller can tell it from a standby's
-//   503 /explain/NAME       what `nemuri explain` says of a host or VM /past, /past/NAME   the
-//   moves and other lines of the tail, of the pool or of a host or VM /energy/PERIOD      the
-//   energy of the last hour, day, week or month /energy/PERIOD/HOST the same for one host, with its
-//   load
+//   /pool                the whole pool now; a standby answers with the status 503
+//   /leads               nothing, but another controller's page can tell it from a standby's 503
+//   /explain/NAME        what `nemuri explain` says of a host or VM
+//   /past, /past/NAME    the moves and other lines of the tail, of the pool or of a host or VM
+//   /energy/PERIOD       the energy of the last hour, day, week or month
+//   /energy/PERIOD/HOST  the same for one host, with its load
 //
 // They are no stable interface. Source: design.md §16.
 #pragma once

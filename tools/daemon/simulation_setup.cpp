@@ -41,6 +41,7 @@ Result<std::unique_ptr<StateFolder>> StateFolder::open(const std::string& path) 
     return Error{
         Errc::refused,
         path + ": contains the Redis of a real pool; name an empty folder with --state-dir"};
+  if (simulated_pool(path)) fs::remove_all(fs::path{path} / "definitions", failed);  // of its VMs
   const std::string absolute = fs::absolute(path, failed).string();
   return std::unique_ptr<StateFolder>{new StateFolder{absolute, false}};
 }

@@ -1,7 +1,11 @@
 #!/usr/bin/python3
-"""Makes the pictures of the pages in docs/ again, with build/nemuri and Chromium. It takes about four minutes."""
+"""Makes the pictures of the pages in docs/ again, with build/nemuri and Chromium. It takes about five minutes.
+
+night.png needs the traces of docs/traces.md, in the folder that NEMURI_TRACES names.
+"""
 import contextlib
 import math
+import os
 import pathlib
 import re
 import runpy
@@ -68,6 +72,13 @@ def month(folder: pathlib.Path) -> pathlib.Path:
     return page
 
 
+def show_simulation(browser: Any, out: pathlib.Path, scenario: str, *options: str) -> None:
+    command = [str(NEMURI), "sim", f"{REPO}/tests/scenarios/{scenario}", *options, "--no-journal", "--out", str(out)]
+    subprocess.run(command, check=True)
+    browser.open(f"file://{out}/report.html")
+    browser.run("document.getElementById('power').scrollIntoView()")
+
+
 def main(browser: Any, folder: pathlib.Path) -> None:
     browser.device((1280, 800))
     with live_page(REPO / "tests/scenarios/day", folder) as page:
@@ -90,12 +101,15 @@ def main(browser: Any, folder: pathlib.Path) -> None:
     browser.open(f"file://{month(folder)}")
     browser.picture(DOCS / "month.png", 1000)
 
-    simple = REPO / "tests/scenarios/paper_simple"
-    subprocess.run([NEMURI, "sim", simple, "--migration", "all", "--no-journal", "--out", folder / "sim"], check=True)
     browser.device((1100, 860))
-    browser.open(f"file://{folder}/sim/report.html")
-    browser.run("document.getElementById('power').scrollIntoView()")
+    show_simulation(browser, folder / "sim", "paper_simple", "--migration", "all")
     browser.picture(DOCS / "report.png")
+
+    if traces := os.environ.get("NEMURI_TRACES"):
+        browser.device((1100, 470))
+        trace = f"trace={traces}/build_farm.csv.gz"
+        show_simulation(browser, folder / "farm", "build_farm", "--set", trace, "--set", "length=48h")
+        browser.picture(DOCS / "night.png")
 
 
 if __name__ == "__main__":

@@ -19,9 +19,20 @@ function moveSummary({ source, target, state }: Move): Content {
   return summaries[state];
 }
 
+/** The page's words for those states of the tail that it names otherwise. */
+const kStateWords: Record<string, string> = {
+  gone: "not running",
+  unmanaged: "not movable",
+  unknown: "found",
+  suspending: "falling asleep",
+  unreachable: "does not answer",
+  switched_off: "off, not by nemuri",
+};
+
 function changeSummary({ from, to }: Activity): Content {
   if (to === "simulated") return "in the dry run";
-  return from !== to && `${words(from)} → ${words(to)}`;
+  const word = (state: string) => kStateWords[state] ?? words(state);
+  return from !== to && `${word(from)} → ${word(to)}`;
 }
 
 /** The tail has no end of a move if the VM has ended while no controller ran. */

@@ -32,7 +32,8 @@ import { timeline } from "./timeline";
 /** The controller searches a week of the tail for a host's past, so the page asks seldom. */
 const kPastLastsMs = 30 * kSecondMs;
 
-function figures(host: Host): Content {
+function figures(host: Host, pool: Pool): Content {
+  const basis = host.metered ? "measured" : "estimated";
   const { cpu, capacity, given_kib, needed_kib, limit_kib } = host;
   return tiles([
     cpu !== undefined && {
@@ -48,7 +49,7 @@ function figures(host: Host): Content {
     host.mw !== undefined && {
       title: "Power",
       value: powerText(host),
-      notes: [host.metered ? "measured" : "estimated"],
+      notes: [pool.simulated ? "simulated" : basis],
     },
   ]);
 }
@@ -132,7 +133,7 @@ export function hostView({ pool, address, details }: Context): View {
       element(
         "div",
         { class: "stack" },
-        figures(host),
+        figures(host, pool),
         card(
           "Load, state and power",
           periodSwitch(address, kPeriodsOfOne),

@@ -6,7 +6,19 @@ import { type Column, table } from "../shared/table";
 import type { Address } from "./address";
 import type { Host, Pool, Vm } from "./answers";
 import { powerText } from "./overview";
-import { badge, type Context, hostLink, hostStatus, note, type View, vmLink, vmStatus, withCommands } from "./parts";
+import {
+  badge,
+  type Context,
+  hostLink,
+  hostStatus,
+  isOff,
+  note,
+  remarkOn,
+  type View,
+  vmLink,
+  vmStatus,
+  withCommands,
+} from "./parts";
 
 const kRowsOnPage = 100;
 const kTonesByUrgency = ["trouble", "changing", "quiet", "fine"];
@@ -116,7 +128,10 @@ export function vmTable(address: Address, vms: Vm[]): Content {
 }
 
 function hostTable(address: Address, pool: Pool): Content {
-  const vmsOn = Map.groupBy(pool.vms, (vm) => vm.host);
+  const vmsOn = Map.groupBy(
+    pool.vms.filter((vm) => !isOff(vm)),
+    (vm) => vm.host,
+  );
   const vms = (host: Host) => vmsOn.get(host.name)?.length ?? 0;
   const load = (host: Host) => (host.cpu === undefined ? -1 : host.cpu / host.capacity);
   const stateOrder = (host: Host) => `${kTonesByUrgency.indexOf(hostStatus(host, pool).tone)} ${host.state}`;
@@ -144,14 +159,17 @@ function hostTable(address: Address, pool: Pool): Content {
   return sortedTable("Hosts", address, columns, pool.hosts, (host) => host.name);
 }
 
-/** The VMs and hosts that have each word of the search. A VM also counts by its host and its state. */
+/** The VMs and hosts that have each word of the search in their name or state. A VM also counts by its host. */
 export function found(pool: Pool, search: string): { vms: Vm[]; hosts: Host[] } {
   const wanted = search.toLowerCase().split(/\s+/).filter(Boolean);
   const matches = (text: string) => wanted.every((word) => text.toLowerCase().includes(word));
   const isItsUuid = (vm: Vm) => wanted.length === 1 && vm.id === wanted[0];
+  const vmWords = (vm: Vm) => `${vm.name} ${vm.host} ${vmStatus(vm).word} ${remarkOn(vm)}`;
+  const hostWords = (host: Host) =>
+    `${host.name} ${hostStatus(host, pool).word} ${pool.would_sleep.includes(host.name) ? "would sleep" : ""}`;
   return {
-    vms: pool.vms.filter((vm) => isItsUuid(vm) || matches(`${vm.name} ${vm.host} ${vmStatus(vm).word}`)),
-    hosts: wanted.length > 0 ? pool.hosts.filter((host) => matches(host.name)) : [],
+    vms: pool.vms.filter((vm) => isItsUuid(vm) || matches(vmWords(vm))),
+    hosts: wanted.length > 0 ? pool.hosts.filter((host) => matches(hostWords(host))) : [],
   };
 }
 

@@ -1,7 +1,7 @@
 // The first view: the main figures, a card for each host, the power, and what nemuri did.
 
 import { type Content, element } from "../shared/dom";
-import { savedCosts, savedJoules } from "../shared/energy";
+import { costTexts, savedJoules } from "../shared/energy";
 import { count, duration, energy, gib, number, percent, watts, withUnit } from "../shared/format";
 import { tiles } from "../shared/table";
 import { activityList } from "./activities";
@@ -15,8 +15,10 @@ import {
   card,
   chosenPeriod,
   hostStatus,
+  isOff,
   kPeriods,
   note,
+  remarkOn,
   type View,
   vmStatus,
   withCommands,
@@ -27,25 +29,30 @@ import { chosenFigures, limitsCard, powerCard } from "./power";
 const kManyHosts = 24;
 const kVmsOnCard = 24;
 const kVmsOnSmallCard = 3;
-/** The share of its vCPUs from which a VM is called busy. */
-const kBusyShare = 0.5;
 
 export function powerText(host: Host): string {
   return host.mw === undefined ? "" : `${host.metered ? "" : "~"}${watts(host.mw / 1000)}`;
 }
 
+/** Such as "25 VMs, 2 off, 1 moving". */
+function vmCounts(vms: Vm[]): string {
+  const some = (those: Vm[], word: string) => (those.length > 0 ? [withUnit(number(those.length), word)] : []);
+  const moving = vms.filter((vm) => vm.state === "moving");
+  return [count(vms.length, "VM"), ...some(vms.filter(isOff), "off"), ...some(moving, "moving")].join(", ");
+}
+
 function figures(context: Context): HTMLElement {
   const { pool, address } = context;
   const asleep = pool.dry_run ? pool.would_sleep : pool.hosts.filter((host) => host.state === "asleep");
-  const moving = pool.vms.filter((vm) => vm.state === "moving").length;
   const estimated = pool.hosts.filter((host) => host.mw !== undefined && !host.metered).length;
   const switches = pool.hosts.reduce((rest, host) => rest - (host.mw ?? 0), pool.used_mw);
   const [sums] = chosenFigures(context);
+  const costs = sums && savedJoules(sums) > 0 ? costTexts(sums.saved) : [];
   return tiles([
     {
       title: pool.dry_run ? "Hosts that would sleep" : "Hosts asleep",
       value: `${asleep.length} of ${pool.hosts.length}`,
-      notes: [`${count(pool.vms.length, "VM")}${moving > 0 ? `, ${withUnit(number(moving), "moving")}` : ""}`],
+      notes: [vmCounts(pool.vms)],
     },
     {
       title: "Power now",
@@ -59,9 +66,7 @@ function figures(context: Context): HTMLElement {
     {
       title: `${pool.dry_run ? "Would have saved" : "Saved"}, last ${chosenPeriod(address, kPeriods).words}`,
       value: sums ? energy(savedJoules(sums), sums.all_awake_j) : "–",
-      notes: sums && [
-        [percent(savedJoules(sums), sums.all_awake_j), ...(savedJoules(sums) > 0 ? savedCosts(sums) : [])].join(", "),
-      ],
+      notes: sums && [[percent(savedJoules(sums), sums.all_awake_j), ...costs].join(", ")],
     },
   ]);
 }
@@ -86,16 +91,6 @@ function gauges(host: Host, isSmall: boolean): Content {
     gauge("CPU", host.cpu, host.capacity, percent(host.cpu, host.capacity)),
     gauge("RAM", host.given_kib, host.limit_kib, memory),
   );
-}
-
-/** What a VM's chip says besides its name. Empty: it runs quietly. */
-function remarkOn(vm: Vm): string {
-  const { tone, word } = vmStatus(vm);
-  if (tone === "changing" && vm.target) return `→ ${vm.target}`;
-  if (tone !== "fine") return word;
-  if (vm.wait) return "lacks CPU";
-  const isBusy = vm.cpu !== undefined && vm.cpu >= kBusyShare * 1000 * (vm.vcpus ?? 1);
-  return isBusy ? "busy" : "";
 }
 
 function chip(vm: Vm): HTMLElement {
@@ -136,6 +131,7 @@ function hostCards(pool: Pool): HTMLElement {
   const cards = pool.hosts.map((host) => {
     const status = hostStatus(host, pool);
     const vms = vmsOn.get(host.name) ?? [];
+    const running = vms.filter((vm) => !isOff(vm)).length;
     const wouldSleep = pool.dry_run && pool.would_sleep.includes(host.name);
     const isAsleep = host.state === "asleep" && !host.maintenance;
     return element(
@@ -150,7 +146,7 @@ function hostCards(pool: Pool): HTMLElement {
         element("h3", {}, element("a", { href: hostAddress(host.name) }, shorten(host.name))),
         element("span", { class: "note" }, powerText(host)),
       ),
-      note(badge(status), isSmall ? vms.length > 0 && `, ${count(vms.length, "VM")}` : ` for ${duration(host.for_ms)}`),
+      note(badge(status), isSmall ? running > 0 && `, ${count(running, "VM")}` : ` for ${duration(host.for_ms)}`),
       wouldSleep && note(badge({ tone: "changing", sign: "☾", word: "would sleep" })),
       gauges(host, isSmall),
       chips(host, vms, isSmall),

@@ -103,6 +103,23 @@ export function vmStatus(vm: Vm): Status {
   return kVmStates[vm.state] ?? status("fine", "●", words(vm.state));
 }
 
+export function isOff(vm: Vm): boolean {
+  return ["shut_off", "stopped", "incomplete"].includes(vm.state);
+}
+
+/** The share of its vCPUs from which a VM is called busy. */
+const kBusyShare = 0.5;
+
+/** What is worth saying about a VM besides its name. Empty: it runs quietly. */
+export function remarkOn(vm: Vm): string {
+  const { tone, word } = vmStatus(vm);
+  if (tone === "changing" && vm.target) return `→ ${vm.target}`;
+  if (tone !== "fine") return word;
+  if (vm.wait) return "lacks CPU";
+  const isBusy = vm.cpu !== undefined && vm.cpu >= kBusyShare * 1000 * (vm.vcpus ?? 1);
+  return isBusy ? "busy" : "";
+}
+
 export function hostStateStatus(state: string): Status {
   return kHostStates[state] ?? status("fine", "●", words(state));
 }
@@ -111,7 +128,7 @@ export function hostStateStatus(state: string): Status {
 export function hostStatus(host: Host, pool: Pool): Status {
   const known = hostStateStatus(host.state);
   if (host.maintenance)
-    return status("quiet", "⚒", `in maintenance, ${host.state === "awake" ? "awake" : "not awake"}`);
+    return status("quiet", "⚒", `in maintenance, ${known.tone === "trouble" ? "not awake" : known.word}`);
   if (host.state !== "switched_off") return known;
   const hasAlert = pool.alerts.some((alert) => alert.actor === "host" && alert.id === host.name);
   return hasAlert ? known : status("quiet", "○", "off, not by nemuri");

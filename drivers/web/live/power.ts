@@ -75,7 +75,7 @@ function summary(pool: Pool, period: Period, view: EnergyView, figures: EnergyFi
   const sentences = [
     basis(pool, figures),
     !isComplete && `The figures cover ${duration(figures.recorded_ms)}.`,
-    `They end at ${minute(view.until_ms)}, and \`nemuri energy --since ${period.option}\` prints the same.`,
+    `The sums end at ${minute(view.until_ms)}, and \`nemuri energy --since ${period.option}\` prints the same.`,
   ];
   return [
     element(
@@ -116,5 +116,6 @@ export function limitsCard({ covered_s, all_awake_j, limits, other }: Savings): 
     lines.push(`With memory.reclaim: ${other.reclaim}, it would save ${share}. These VMs can give most: ${donors}`);
   }
   const items = lines.map((line) => element("li", {}, withCommands(line)));
-  return items.length > 0 && card("What prevents a larger saving", element("ul", {}, items));
+  const about = note("This names the hosts on which the VMs would run.");
+  return items.length > 0 && card("What would prevent a larger saving", element("ul", {}, items), about);
 }

@@ -110,7 +110,7 @@ function place(vm: Vm, past: Past | undefined): Content {
   return [
     " on ",
     hostLink(vm.host),
-    stay?.where === vm.host && `, since ${moment(stay.from_ms)}`,
+    stay?.where === vm.host && `, where it came at ${moment(stay.from_ms)}`,
     vm.target && [" → ", hostLink(vm.target)],
     vm.note && [": ", withCommands(vm.note)],
   ];

@@ -4,13 +4,13 @@ import { byId, type Content, element, pageData, patch, svg } from "../shared/dom
 import {
   allAwakeParts,
   basisText,
+  costTexts,
   type EnergyFigures,
   type EnergySums,
   type EnergyView,
   kCauses,
   movesText,
   powerChart,
-  savedCosts,
   savedJoules,
   savingText,
   spansOf,
@@ -62,7 +62,8 @@ function headline(): string {
 }
 
 function kindAndBasis(): [kind: string, text: string] {
-  if (report.simulated) return ["Simulation", "No host or VM was real, and nothing was measured."];
+  if (report.simulated)
+    return [isDryRun ? "Simulated dry run" : "Simulation", "No host or VM was real, and nothing was measured."];
   if (isDryRun) return ["Dry run", "nemuri moved nothing. It simulated what it would have done with the real load."];
   if (figures.metered_ms === 0) return ["Estimated", basisText(figures)];
   return [figures.metered_ms > 0.995 * figures.covered_ms ? "Measured" : "Partly measured", basisText(figures)];
@@ -71,8 +72,11 @@ function kindAndBasis(): [kind: string, text: string] {
 /** The other part of a period that had both a dry run and real work. */
 function otherPart(): string {
   if (isDryRun) {
-    const saved = savedJoules(report.real) > 0 ? `, and saved ${savingText(report.real)} while nemuri acted` : "";
-    return `The hosts really used ${energy(report.real.used_j)}${saved}.`;
+    const { real } = report;
+    const hasSaved = real.asleep_ms > 0 && savedJoules(real) > 0;
+    const saved = hasSaved ? `, and saved ${savingText(real)} while nemuri acted` : "";
+    const used = Object.values(real.hosts).reduce((sum, host) => sum + host.used_j, 0); // a dry run has no switches
+    return `The hosts really used ${energy(used)} in ${duration(real.recorded_ms)}${saved}.`;
   }
   if (!dryRun || savedJoules(dryRun) <= 0) return "";
   return `For ${duration(dryRun.recorded_ms)}, nemuri only made a dry run. Acting would have saved another ${energy(savedJoules(dryRun))}.`;
@@ -99,12 +103,12 @@ function keyFigures(): HTMLElement {
     {
       title: isDryRun ? "Would have saved" : "Saved",
       value: energy(savedJoules(figures), figures.all_awake_j),
-      notes: savedJoules(figures) > 0 ? savedCosts(figures) : [],
+      notes: savedJoules(figures) > 0 ? costTexts(figures.saved) : [],
     },
     {
       title: isDryRun ? "Would have used" : "Used",
       value: energy(figures.used_j, figures.all_awake_j),
-      notes: [`${withUnit(...allAwakeParts(figures))} with all hosts awake`],
+      notes: [costTexts(figures.spent).join(", "), `${withUnit(...allAwakeParts(figures))} with all hosts awake`],
     },
     {
       title: "Hosts asleep",
@@ -155,10 +159,12 @@ function costs({ causes_j, waited_ms, recorded_ms, used_j }: EnergyFigures): HTM
   const uncounted = figures.counts_all_moves
     ? ""
     : " The version of nemuri that recorded a part of this time did not count them.";
+  const cores = waited_ms / recorded_ms;
+  const lack = withUnit(cores < 0.005 && cores > 0 ? "less than 0.01" : number(cores, 2), "processor cores");
   const points = [
     `VMs ${isDryRun ? "would have made" : "made"} ${movesText(figures)} to other hosts while they ran.${uncounted}`,
-    `Moving VMs, and putting hosts to sleep and waking them, took ${energy(ownEnergy)}. That is ${ownShare} of the used energy, and is counted in it.`,
-    `All VMs together lacked ${withUnit(number(waited_ms / recorded_ms, 2), "processor cores")} on average, which adds up to ${duration(waited_ms)} of one core. This includes the short waits that VMs also have with all hosts awake.`,
+    `Moving VMs, and putting hosts to sleep and waking them, ${isDryRun ? "would have taken" : "took"} ${energy(ownEnergy)}. That is ${ownShare} of the used energy, and is counted in it.`,
+    `All VMs together ${isDryRun ? "would have lacked" : "lacked"} ${lack} on average, which adds up to ${duration(waited_ms)} of one core. This includes the short waits that VMs also have with all hosts awake.`,
   ];
   const items = points.map((text) => element("li", {}, text));
   return section("costs", isDryRun ? "What it would have cost" : "What it cost", element("ul", {}, items));
@@ -178,7 +184,7 @@ function causes(): HTMLElement {
     { title: "Spent on", cell: (part) => part.label },
     { title: "Energy", isNumber: true, cell: (part) => energy(part.joules, figures.used_j) },
     { title: "Share", isNumber: true, cell: (part) => percent(part.joules, figures.used_j) },
-    { title: "As a bar", isMinor: true, cell: (part) => bar(part.color, part.joules) },
+    { title: "Compared", isMinor: true, cell: (part) => bar(part.color, part.joules) },
   ];
   return section("causes", "Where the energy went", table("Energy by cause", columns, parts));
 }
@@ -193,10 +199,22 @@ function hosts(): HTMLElement {
   const largest = Math.max(...rows.map(([, sums]) => sums.all_awake_j));
   const columns: Column<Row>[] = [
     { title: "Host", cell: ([name]) => name },
-    { title: "Asleep", isNumber: true, cell: ([, sums]) => percent(sums.asleep_ms, sums.covered_ms) },
-    { title: "Used", isNumber: true, cell: ([, sums]) => energy(sums.used_j, largest) },
-    { title: "Saved", isNumber: true, cell: ([, sums]) => energy(savedJoules(sums), largest) },
+    {
+      title: "Asleep",
+      isNumber: true,
+      cell: ([name, sums]) => name in figures.hosts && percent(sums.asleep_ms, sums.covered_ms),
+    },
+    { title: isDryRun ? "Would have used" : "Used", isNumber: true, cell: ([, sums]) => energy(sums.used_j, largest) },
+    {
+      title: isDryRun ? "Would have saved" : "Saved",
+      isNumber: true,
+      cell: ([, sums]) => energy(savedJoules(sums), largest),
+    },
   ];
+  if (rows.some(([, sums]) => sums.covered_ms < 0.99 * figures.recorded_ms)) {
+    const cell = ([, sums]: Row) => duration(sums.covered_ms);
+    columns.push({ title: "Figures for", isNumber: true, isMinor: true, cell });
+  }
   if (!report.simulated && figures.metered_ms > 0) {
     const cell = ([, sums]: Row) => percent(sums.metered_ms, sums.covered_ms);
     columns.push({ title: "Time measured", isNumber: true, isMinor: true, cell });

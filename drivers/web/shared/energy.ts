@@ -32,8 +32,15 @@ export interface EnergyPoint {
   wait_mcores: number;
 }
 
+interface EnergyCost {
+  cents?: number;
+  currency: string;
+  co2_g?: number;
+}
+
 export interface EnergyFigures extends EnergySums {
-  saved: { cents?: number; currency: string; co2_g?: number };
+  spent: EnergyCost;
+  saved: EnergyCost;
   recorded_ms: number;
   moves: number;
   counts_all_moves: boolean;
@@ -74,15 +81,15 @@ export function allAwakeParts(sums: EnergySums): [value: string, unit: string] {
   return energyParts(roundedEnergy(sums.used_j, like) + roundedEnergy(savedJoules(sums), like), like);
 }
 
-/** The money and the CO2 of the saving, as far as conf.yaml gives their rates. */
-export function savedCosts({ saved }: EnergyFigures): string[] {
+/** The money and the CO2, as far as conf.yaml gives their rates. */
+export function costTexts({ cents, currency, co2_g }: EnergyCost): string[] {
   const costs: string[] = [];
-  if (saved.cents !== undefined) {
-    const money = Math.abs(saved.cents) / 100;
-    costs.push(withUnit(number(money, money >= 10 ? 0 : 2), saved.currency.trim()));
+  if (cents !== undefined) {
+    const money = Math.abs(cents) / 100;
+    costs.push(withUnit(number(money, money >= 10 ? 0 : 2), currency.trim()));
   }
-  if (saved.co2_g !== undefined) {
-    const kg = Math.abs(saved.co2_g) / 1000;
+  if (co2_g !== undefined) {
+    const kg = Math.abs(co2_g) / 1000;
     costs.push(`${withUnit(number(kg, kg >= 10 ? 0 : digitsFor(kg)), "kg")} of CO2`);
   }
   return costs;
@@ -92,7 +99,7 @@ export function savedCosts({ saved }: EnergyFigures): string[] {
 export function savingText(figures: EnergyFigures): string {
   const joules = Math.abs(savedJoules(figures));
   const amount = `${energy(joules, figures.all_awake_j)} (${percent(joules, figures.all_awake_j)})`;
-  return listed([amount, ...savedCosts(figures)]);
+  return listed([amount, ...costTexts(figures.saved)]);
 }
 
 /** Says whether the used energy was measured or estimated. */
