@@ -72,11 +72,11 @@ def month(folder: pathlib.Path) -> pathlib.Path:
     return page
 
 
-def show_simulation(browser: Any, out: pathlib.Path, scenario: str, *options: str) -> None:
+def show_simulation(browser: Any, out: pathlib.Path, part: str, scenario: str, *options: str) -> None:
     command = [str(NEMURI), "sim", f"{REPO}/tests/scenarios/{scenario}", *options, "--no-journal", "--out", str(out)]
     subprocess.run(command, check=True)
     browser.open(f"file://{out}/report.html")
-    browser.run("document.getElementById('power').scrollIntoView()")
+    browser.run("document.getElementById(arguments[0]).scrollIntoView()", part)
 
 
 def main(browser: Any, folder: pathlib.Path) -> None:
@@ -102,13 +102,13 @@ def main(browser: Any, folder: pathlib.Path) -> None:
     browser.picture(DOCS / "month.png", 1000)
 
     browser.device((1100, 860))
-    show_simulation(browser, folder / "sim", "paper_simple", "--migration", "all")
+    show_simulation(browser, folder / "sim", "power", "paper_simple", "--migration", "all")
     browser.picture(DOCS / "report.png")
 
     if traces := os.environ.get("NEMURI_TRACES"):
-        browser.device((1100, 470))
+        browser.device((1100, 425))
         trace = f"trace={traces}/build_farm.csv.gz"
-        show_simulation(browser, folder / "farm", "build_farm", "--set", trace, "--set", "length=48h")
+        show_simulation(browser, folder / "farm", "modes", "build_farm", "--set", trace, "--set", "length=48h")
         browser.picture(DOCS / "night.png")
 
 
