@@ -49,8 +49,8 @@ def taking_turns():
             turns.result()
 
 
-def boot_one(name):
-    guest = Guest.boot(name, SIZE_MIB, programs=True)
+def warm_up(name):
+    guest = Guest(name)
     guest.must(FILL_CACHE)
     guest.must("pg_ctlcluster 15 main start >/dev/null 2>&1")
     for _ in range(2):
@@ -60,7 +60,9 @@ def boot_one(name):
 
 
 def boot():
-    on_each(boot_one)
+    on_each(lambda name: Guest.boot(name, SIZE_MIB, programs=True))
+    with taking_turns():
+        on_each(warm_up)
     shell(f"virsh -q metadata {TWIN} --uri urn:nemuri --key nemuri --set '<labels>reclaim=no</labels>' --live")
 
 
