@@ -6,4 +6,4 @@ hosts:
 vms:
   - {name: db, on: crashes, memory: 6GiB, load: [{at: 0s, cpu: 5%}]}
   - {name: web, on: stays, memory: 6GiB, load: [{at: 0s, cpu: 5%}]}
-faults: [{kind: host_dead, host: crashes, at: 12s, until: 45s}]
+faults: [{kind: host_dead, host: crashes, at: 15s, until: 75s}]
