@@ -148,9 +148,9 @@ class WithController(unittest.TestCase):
         with open(self.config, "w", encoding="utf-8") as out:
             out.write(text.format(state=self.state, group=self.group.gr_name))
 
-    def start(self, *options, leads=True):
+    def start(self, *options, leads=True, wrapper=()):
         with open(f"{self.folder}/log", "ab") as log:
-            process = subprocess.Popen([NEMURI, "run", "--config", self.config, *options],
+            process = subprocess.Popen([*wrapper, NEMURI, "run", "--config", self.config, *options],
                                        stdout=log, stderr=log)
         self.addCleanup(self.end, process)
         self.until(lambda: nemuri("status", "--json", "--socket", self.socket).returncode == 0)

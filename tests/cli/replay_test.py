@@ -57,6 +57,23 @@ class Replay(WithController):
         self.assertEqual(done.returncode, 1)
         self.assertIn("the journal has no entry in this time", done.stderr)
 
+    def test_an_earlier_run_whose_clock_was_ahead_is_no_part_of_the_last_seconds(self):
+        with open(self.config, "a", encoding="utf-8") as out:
+            out.write("snapshot_every: 10s\n")
+        lab = pathlib.Path(__file__).resolve().parents[2] / "tools/lab"
+        ahead = self.start(wrapper=["env", f"NEMURI_LAB={self.folder}", lab, "clocked"])
+        pathlib.Path(self.folder, "clock").write_text("3600\n", encoding="utf-8")
+        self.until(lambda: json.loads(self.replay("--json", "--since", "0s").stdout or "{}").get("from_ms", 0)
+                   > 1000 * (time.time() + 3000))
+        self.end(ahead)
+        shutil.rmtree(f"{self.state}/redis")
+
+        began = time.time()
+        self.start()
+        self.until(lambda: json.loads(self.replay("--json").stdout or "{}").get("until_ms", 0) > 1000 * (began + 3))
+        done = json.loads(self.replay("--json", "--since", "1s").stdout)
+        self.assertTrue(1000 * began <= done["from_ms"] <= done["until_ms"] <= 1000 * time.time(), done)
+
     def test_the_files_alone_can_be_replayed_and_a_damaged_one_is_named(self):
         for _ in range(2):
             self.end(self.start())

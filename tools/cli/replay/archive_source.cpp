@@ -1,6 +1,7 @@
 // Reads the journal from the files of the archive and from Redis together. The files reach further
 // back, and Redis has the last minute.
 #include <deque>
+#include <ranges>
 #include <set>
 
 #include "drivers/archive/block.h"
@@ -34,18 +35,24 @@ class ArchiveSource final : public JournalSource {
     return MaybeEntry{};
   }
 
-  Result<std::optional<Duration>> seek(Duration since) override {
-    std::optional<Duration> state_at;
-    for (const StoredBlock& block : blocks_)
-      if (block.state_at > Duration{} && block.state_at <= since) state_at = block.state_at;
-    if (state_at) skip_to(*state_at);
-    return state_at;
+  // A damaged block has no state, so the one before it counts.
+  Result<std::optional<Beginning>> seek(Duration since) override {
+    for (const StoredBlock& stored : std::views::reverse(blocks_)) {
+      if (stored.state_at == Duration{} || stored.state_at > since) continue;
+      const auto state = first_state_in(stored);
+      if (!state) continue;
+      skip_to(*state);
+      return state;
+    }
+    return std::optional<Beginning>{};
   }
 
-  /// Begins one block earlier than this time needs, because that block may have its samples.
-  void skip_to(Duration wall) {
+  /// Begins one block earlier than this time needs, because that block may have its samples. Leaves
+  /// earlier runs out. They have later times if the clock was ahead for a while.
+  void skip_to(const Beginning& beginning) {
+    first_run_ = beginning.run;
     next_block_ = 0;
-    while (next_block_ + 1 < blocks_.size() && blocks_[next_block_ + 1].last < wall)
+    while (next_block_ + 1 < blocks_.size() && blocks_[next_block_ + 1].last < beginning.wall)
       ++next_block_;
   }
 
@@ -66,12 +73,18 @@ class ArchiveSource final : public JournalSource {
     return out;
   }
 
+  std::optional<Beginning> first_state_in(const StoredBlock& stored) {
+    for (auto& fields : load(stored).value_or(drivers::archive::Block{}).entries)
+      if (const StoredEntry entry{std::move(fields), {}}; !entry.field("state").empty())
+        return Beginning{entry};
+    return std::nullopt;
+  }
+
   Result<MaybeEntry> read() override {
     while (entries_.empty() && next_block_ < blocks_.size())
       if (auto block = load(blocks_[next_block_++])) take(*std::move(block));
     if (entries_.empty()) return MaybeEntry{};
-    StoredEntry out{std::move(entries_.front()),
-                    [this](const auto& range) { return samples(range); }};
+    StoredEntry out = std::move(entries_.front());
     entries_.pop_front();
     return MaybeEntry{std::move(out)};
   }
@@ -84,7 +97,10 @@ class ArchiveSource final : public JournalSource {
     entries_read_ += block.entries.size();
     for (actors::ports::StatsBatch& batch : block.batches)
       samples_.emplace(Key{batch.host, batch.first}, Kept{entries_read_, std::move(batch.samples)});
-    std::ranges::move(block.entries, std::back_inserter(entries_));
+    for (actors::ports::JournalFields& fields : block.entries) {
+      StoredEntry entry{std::move(fields), [this](const auto& range) { return samples(range); }};
+      if (entry.field("run") >= first_run_) entries_.push_back(std::move(entry));
+    }
   }
 
   // A new controller reads the last window again. So after a quick restart, two ranges may begin at
@@ -100,7 +116,8 @@ class ArchiveSource final : public JournalSource {
 
   const std::vector<StoredBlock> blocks_;
   std::size_t next_block_ = 0, entries_read_ = 0;
-  std::deque<actors::ports::JournalFields> entries_;
+  std::string first_run_;
+  std::deque<StoredEntry> entries_;
   std::multimap<Key, Kept> samples_;
   std::set<std::string> reported_;  ///< the files that are known to be damaged
 };
@@ -117,7 +134,7 @@ class MergedSource final : public JournalSource {
   }
 
   // Both begin at the later of their states.
-  Result<std::optional<Duration>> seek(Duration since) override {
+  Result<std::optional<Beginning>> seek(Duration since) override {
     const auto of_redis = redis_->seek(since);
     if (!of_redis.ok()) return of_redis.error();
     begins_ = std::max(of_redis.value(), archive_.seek(since).value());
@@ -146,7 +163,7 @@ class MergedSource final : public JournalSource {
       auto next = source.next();
       if (!next.ok()) return next.error();
       if (!next.value()) break;
-      if (next.value()->wall() >= begins_) head = std::move(next).value();
+      if (!begins_ || next.value()->wall() >= begins_->wall) head = std::move(next).value();
     }
     return std::nullopt;
   }
@@ -154,7 +171,7 @@ class MergedSource final : public JournalSource {
   std::unique_ptr<JournalSource> redis_;
   ArchiveSource archive_;
   MaybeEntry of_redis_, of_archive_;  ///< the next entry of each
-  std::optional<Duration> begins_;
+  std::optional<Beginning> begins_;
 };
 
 }  // namespace

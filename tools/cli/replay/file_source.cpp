@@ -85,20 +85,20 @@ class FileSource final : public JournalSource {
   }
 
   // Skips to the line of the state. save() has written the entries in their order.
-  Result<std::optional<reactor::Duration>> seek(reactor::Duration since) override {
-    std::optional<reactor::Duration> state_at;
+  Result<std::optional<Beginning>> seek(reactor::Duration since) override {
+    std::optional<Beginning> out;
     std::int64_t first_line = 1, number = 1;
     std::ifstream in{path_};
     for (std::string line; std::getline(in, line); ++number) {
       if (!line.starts_with(kEntryLine) || !line.contains(R"("state":")")) continue;
       const StoredEntry entry{entry_in(line).value_or(JournalFields{}), {}};
       if (entry.wall() > since) break;
-      state_at = entry.wall();
+      out.emplace(entry);
       first_line = number;
     }
     while (line_ && number_ < first_line)
       advance();
-    return state_at;
+    return out;
   }
 
  private:

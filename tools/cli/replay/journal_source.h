@@ -28,6 +28,14 @@ struct StoredEntry {
   Place place() const;
 };
 
+/// The entry with a full state at which a replay begins.
+struct Beginning {
+  explicit Beginning(const StoredEntry& state) : wall(state.wall()), run(state.field("run")) {}
+  reactor::Duration wall;
+  std::string run;
+  friend auto operator<=>(const Beginning&, const Beginning&) = default;
+};
+
 /// Reads one entry after the other, so it needs little memory. Errors: unreachable, malformed.
 class JournalSource {
  public:
@@ -37,8 +45,8 @@ class JournalSource {
   /// The last entry, without its samples. None: the journal is empty.
   virtual reactor::Result<std::optional<StoredEntry>> last() = 0;
   /// Lets next() begin at the last full state up to this time since 1970, or else at the beginning.
-  /// Returns the time of that state. None: there is no such state.
-  virtual reactor::Result<std::optional<reactor::Duration>> seek(reactor::Duration since) = 0;
+  /// None: there is no such state.
+  virtual reactor::Result<std::optional<Beginning>> seek(reactor::Duration since) = 0;
   /// Passes each line of the tail since this time to `line`, as JSON. False: only the entries have
   /// these lines.
   virtual reactor::Result<bool> read_tail(reactor::Duration /*since*/, const Line& /*line*/) {

@@ -35,20 +35,20 @@ class RedisSource final : public JournalSource {
       : copy_(std::move(copy)), keys_(pool), redis_(std::move(endpoint)) {}
 
   // A snapshot may have been written after some later turns. So this goes back to its own turn.
-  Result<std::optional<reactor::Duration>> seek(reactor::Duration since) override {
+  Result<std::optional<Beginning>> seek(reactor::Duration since) override {
     std::optional<StoredEntry::Place> state;
-    std::optional<reactor::Duration> state_at;
+    std::optional<Beginning> out;
     for (std::string from = id_at(since);;) {
       auto entries = page("XREVRANGE", keys_.journal(), from);
       if (!entries.ok()) return entries.error();
-      if (entries.value().empty()) return state_at;
+      if (entries.value().empty()) return out;
       for (auto& [id, fields] : std::move(entries).value()) {
         const StoredEntry entry{std::move(fields), {}};
         const bool is_turn = entry.field("kind") == "turn";
-        if (state && entry.place() < *state) return state_at;
+        if (state && entry.place() < *state) return out;
         if (!is_turn && !state) {
           state = entry.place();
-          state_at = entry.wall();
+          out.emplace(entry);
         }
         from_ = id.text;
         from = "(" + id.text;

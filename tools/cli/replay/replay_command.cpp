@@ -36,8 +36,9 @@ int report(const actors::Difference& different, bool json) {
 
 std::string range_text(const TimeRange& range) {
   const reactor::Duration from = range.since.value(), until = range.until.value_or(from);
-  return fmt::format("from {} to {} ({})", local_text(from), local_text(until),
-                     actors::age_text(until - from));
+  return fmt::format(
+      "from {} to {} ({})", local_text(from), local_text(until),
+      actors::age_text(std::max(until - from, {})));  // the clock may have stepped back
 }
 
 /// The time that a replay has covered.

@@ -13,5 +13,6 @@ prepare_clock() {
 lab_clocked() {
   [ $# -gt 0 ] || bad_usage
   echo 0 >"$LAB/clock" || die "there is no lab in $LAB"
+  { mkdir -p "$CACHE" && prepare_clock; } || die "cannot build the clock"
   LD_PRELOAD=$(clock_library) LAB_CLOCK=$LAB/clock exec "$@"
 }
