@@ -94,6 +94,7 @@ def build(scratch, nemuri, agent_ini, files=()):
     for program in PROGRAMS:
         root.copy_program(program)
     root.copy_program(nemuri, "usr/bin/nemuri")
+    root.copy("/etc/ld.so.cache")  # it may lead to the libraries of a compiler outside /usr
     for driver in glob.glob(f"{LIBVIRT}/libvirt_driver_qemu.so"):
         root.copy_program(driver)
     for part in glob.glob("/usr/share/libvirt/cpu_map/*.xml"):
