@@ -19,7 +19,8 @@ bool is_shown_as_paused(const Pool& pool, const api::VmStatus& vm) {
   return rests && pool.inventory.at(vm.id).on(vm.host).state == ports::DomainState::paused;
 }
 
-// The status has a list of its own for the inhibitors, and the page has none.
+// True if an inhibitor keeps the VM on its host. The page says so at the VM, because it has no list
+// of inhibitors, as the status has.
 bool is_kept_in_place(const api::Wait& wait) {
   return wait.code == ReasonCode::inhibited || wait.code == ReasonCode::in_use;
 }
@@ -82,7 +83,8 @@ LiveHost live_host(const Pool& pool, const EnergyAccounts& accounts, const api::
           .note = note_on(host, accounts)};
 }
 
-// Between the attempts to wake it, a failed host has states that look harmless.
+// Shows a failed host as `unreachable` or `faulty` while nemuri tries to wake it. Its actor is then
+// `asleep` or `waking`, which would look harmless.
 void show_failure(Instant now, const Host& host, const std::vector<Alert>& alerts, LiveHost& out) {
   if (out.state != HostState::asleep && out.state != HostState::waking) return;
   const auto alert = std::ranges::find_if(alerts, [&](const Alert& one) {

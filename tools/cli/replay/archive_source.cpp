@@ -35,7 +35,8 @@ class ArchiveSource final : public JournalSource {
     return MaybeEntry{};
   }
 
-  // A damaged block has no state, so the one before it counts.
+  // Searches the blocks from the newest one back, and skips damaged ones, because their state
+  // cannot be read.
   Result<std::optional<Beginning>> seek(Duration since) override {
     for (const StoredBlock& stored : std::views::reverse(blocks_)) {
       if (stored.state_at == Duration{} || stored.state_at > since) continue;
