@@ -143,6 +143,17 @@ class Replay(WithController):
         self.assertRegex(done.stderr, "cannot load a copy of .*Bad file format")
 
 
+class RealFolder(WithController):
+    def test_a_simulation_refuses_the_folder_of_a_pool_with_another_redis(self):
+        definition = pathlib.Path(self.state, "definitions", "kept")
+        definition.parent.mkdir(parents=True)
+        definition.touch()
+        scenario = pathlib.Path(__file__).resolve().parents[1] / "scenarios/day"
+        done = nemuri("run", "--simulate", str(scenario), "--state-dir", self.state)
+        self.assertIn("contains the data of a real pool", done.stderr)
+        self.assertTrue(definition.exists())
+
+
 class QuickRestart(WithServers):
     SCENARIO = """
 length: 1h

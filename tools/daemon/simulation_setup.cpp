@@ -37,10 +37,11 @@ Result<std::unique_ptr<StateFolder>> StateFolder::open(const std::string& path) 
                    own + ": cannot create this folder; name another one with --state-dir"};
     return std::unique_ptr<StateFolder>{new StateFolder{own, true}};
   }
-  if (fs::exists(fs::path{path} / "redis", failed) && !simulated_pool(path))
+  const auto has = [&](const char* part) { return fs::exists(fs::path{path} / part, failed); };
+  if ((has("redis") || has("definitions")) && !simulated_pool(path))
     return Error{
         Errc::refused,
-        path + ": contains the Redis of a real pool; name an empty folder with --state-dir"};
+        path + ": contains the data of a real pool; name an empty folder with --state-dir"};
   if (simulated_pool(path)) fs::remove_all(fs::path{path} / "definitions", failed);  // of its VMs
   const std::string absolute = fs::absolute(path, failed).string();
   return std::unique_ptr<StateFolder>{new StateFolder{absolute, false}};
