@@ -253,5 +253,5 @@ if(CMAKE_BUILD_TYPE STREQUAL Release)
   guest_test(swap swap /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/room/swap_test.py -v)
   guest_test(swap_jobs swap_jobs /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/room/swap_jobs_test.py -v)
   set_tests_properties(sim_goals PROPERTIES TIMEOUT 1800)  # minutes of CPU
-  set_tests_properties(room swap swap_jobs PROPERTIES TIMEOUT 7200)
+  set_tests_properties(room swap swap_jobs PROPERTIES TIMEOUT 10800)  # hours, under emulation
 endif()
