@@ -28,6 +28,10 @@ rules:
   - {vms: ["db*"], at_most: 1}             # never two of them on one host
   - {vms: [licence-server], hosts: [srv1]}
 
+schedule:
+  - {min_hosts: 2}                                      # always
+  - {during: Mon-Fri 07:00-19:00, no_moves: ["db*"]}    # they move only outside office hours
+
 migration:
   mode: precopy                   # never depend on two hosts; busy guests are slowed down instead
 

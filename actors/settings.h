@@ -2,6 +2,7 @@
 // The journal contains all of them, so that a replay uses the same.
 #pragma once
 
+#include "actors/base/weekly_time.h"
 #include "actors/ports/agent_commands.h"
 #include "actors/ports/hypervisor.h"
 #include "actors/ports/power_model.h"
@@ -216,6 +217,18 @@ struct VmRule {
   }
 };
 
+/// What an operator demands at certain times of the week (`schedule` in conf.yaml).
+struct ScheduleEntry {
+  std::string during{};  ///< `time`, as the operator has written it
+  WeeklyTime time{};
+  std::int64_t min_hosts = 0;           ///< so many hosts are awake
+  std::vector<std::string> no_moves{};  ///< VMs that stay in place, named as in VmRule::vms
+  static void fields(auto& archive, auto& self) {
+    archive("during", self.during)("time", self.time)("min_hosts", self.min_hosts);
+    archive("no_moves", self.no_moves);
+  }
+};
+
 /// Whether one of the patterns (with * and ?) matches the name or a label, such as a VM's UUID.
 bool is_named(const std::vector<std::string>& patterns, const std::string& name,
               const std::vector<std::string>& labels);
@@ -258,6 +271,7 @@ struct Settings {
   std::vector<std::string> managed;   ///< VMs by name, label or UUID; empty: all
   std::vector<std::string> excluded;  ///< VMs that nemuri leaves alone, named as in `managed`
   std::vector<VmRule> rules;
+  std::vector<ScheduleEntry> schedule;
   std::optional<ManagerSettings> manager;  ///< none: libvirt migrates the VMs
   static void fields(auto& archive, auto& self) {
     archive("pool", self.pool)("policy", self.policy)("window_ms", self.window);
@@ -278,7 +292,7 @@ struct Settings {
     archive("dry_run", self.dry_run)("migration", self.migration)("power", self.power);
     archive("guard", self.guard)("flapping", self.flapping)("alerts", self.alerts);
     archive("hosts", self.hosts)("managed", self.managed)("excluded", self.excluded);
-    archive("rules", self.rules)("manager", self.manager);
+    archive("rules", self.rules)("schedule", self.schedule)("manager", self.manager);
   }
 };
 

@@ -195,7 +195,8 @@ Decision accept(const Context& context, const api::Sleep& request) {
     const Host& host = context.pool.hosts.at(id);
     std::string why = why_awake(context.pool, context.reconciler.pool_state(), host);
     if (why.empty() && host.reserve)
-      why = "it is a reserve for growing load, power.reserve_hosts or power.failover_hosts";
+      why =
+          "it is a reserve for growing load, power.reserve_hosts, power.failover_hosts or schedule";
     if (!why.empty()) return refusal(id.text + " stays awake: " + why);
     out.inputs.emplace_back(input::HostReleased{id});
   }

@@ -83,7 +83,8 @@ Result<bool> is_ready(const InhibitorId& id, const Context& context, api::Progre
   return true;
 }
 
-// An inhibitor needs its name if a program is at work behind it, or if it may be somebody else's.
+// An inhibitor needs its name if a program is at work behind it, if conf.yaml demands it, or if it
+// may be somebody else's.
 Accepted end_inhibitors(const Pool& pool, const InhibitorId& id) {
   Accepted out;
   const Inhibitors::List all = id.vm ? pool.inhibitors.of(*id.vm) : pool.inhibitors.of(id.host);
@@ -91,7 +92,8 @@ Accepted end_inhibitors(const Pool& pool, const InhibitorId& id) {
   for (const Inhibitor& one : all) {
     if (one.what == Inhibit::nothing) continue;
     const bool at_work = one.is_leased() || (one.holder == Holder::agent && !one.until);
-    const bool needs_name = at_work || (several && one.holder == Holder::person);
+    const bool needs_name =
+        at_work || one.holder == Holder::schedule || (several && one.holder == Holder::person);
     const bool ends = id.name.empty() ? !needs_name : id.name == one.id.name;
     if (ends) out.inputs.emplace_back(input::InhibitEnded{one.id});
     out.answer.messages.push_back(
@@ -116,7 +118,7 @@ std::string how_long(const Context& context, const Inhibitor& one, const std::st
 }
 
 bool is_reserved(const std::string& name) {
-  return name.empty() || name == kGraceName ||
+  return name.empty() || name == kGraceName || name == kScheduleName ||
          std::ranges::count(names(ports::UseKind{}), name) > 0;
 }
 

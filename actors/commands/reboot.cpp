@@ -44,7 +44,7 @@ std::string why_vm_stays(const Context& context, ClusterView& cluster, const VmI
     return why ? to_text(*why) : std::string{name_of(vm.state())};
   }
   const Inhibitor* held = keeps_in_place(context.pool, id, Motive::evacuation);
-  if (held && held->holder == Holder::person) return to_text(held->reason());
+  if (held && held->is_deliberate()) return to_text(held->reason());
   if (!vm.target().text.empty()) return {};
   HostView* to = cluster.place(cluster.vm(id), Partners::follow);
   if (!to) return "no other host has room for it, can run it, and has a QEMU that is as new";
@@ -94,7 +94,7 @@ Decision begin_reboot(const Context& context, input::RebootAsked reboot) {
                      id.text);
     add_vms_that_stay(context, reboot, pool.hosts.at(id), staying);
     const Inhibitor* inhibitor = forbids_reboot(pool, pool.hosts.at(id));
-    if (staying.empty() && inhibitor && inhibitor->holder == Holder::person)
+    if (staying.empty() && inhibitor && inhibitor->is_deliberate())
       return refusal(fmt::format("nothing was done, because {} is {}; see nemuri status", id.text,
                                  to_text(inhibitor->reason())));
   }

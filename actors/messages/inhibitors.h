@@ -14,6 +14,7 @@ namespace actors {
 /// What an inhibitor forbids, the weakest first.
 enum class Inhibit {
   nothing,  ///< it has expired, but its cause lasts
+  minimum,  ///< only for the pool: a number of hosts are woken and stay awake, no matter which
   grace,    ///< a VM stays, or an awake host stays awake, unless an operator wants otherwise
   drain,    ///< no VM moves to save power
   sleep,    ///< hosts are woken and stay awake, and no VM moves to save power
@@ -21,7 +22,7 @@ enum class Inhibit {
   all       ///< hosts are woken and stay awake, and no VM moves
 };
 constexpr auto names(Inhibit) {
-  return std::array{"nothing"sv, "grace"sv, "drain"sv, "sleep"sv, "pause"sv, "all"sv};
+  return std::array{"nothing"sv, "minimum"sv, "grace"sv, "drain"sv, "sleep"sv, "pause"sv, "all"sv};
 }
 
 /// Who ends an inhibitor.
@@ -30,15 +31,17 @@ enum class Holder {
   command,  ///< `nemuri inhibit -- COMMAND`, which renews it
   call,     ///< a call on the pool's libvirt socket, which renews it
   agent,    ///< the host's agent, when it no longer sees the use
-  nemuri    ///< its time, or the end of `nemuri reboot`
+  nemuri,   ///< its time, or the end of `nemuri reboot`
+  schedule  ///< the end of its entry of `schedule` in conf.yaml
 };
 constexpr auto names(Holder) {
-  return std::array{"person"sv, "command"sv, "call"sv, "agent"sv, "nemuri"sv};
+  return std::array{"person"sv, "command"sv, "call"sv, "agent"sv, "nemuri"sv, "schedule"sv};
 }
 
 /// An inhibitor that must be renewed ends this long after its holder has died.
 inline constexpr reactor::Duration kInhibitorLease{30'000}, kRenewInhibitor{5'000};
-inline constexpr const char *kGraceName = "grace", *kPauseName = "pause";
+inline constexpr const char *kGraceName = "grace", *kPauseName = "pause",
+                            *kScheduleName = "conf.yaml";
 
 /// With neither `vm` nor `host`, the inhibitor is about the whole pool.
 struct InhibitorId {
@@ -58,15 +61,19 @@ struct Inhibitor {
   std::string why{};                        ///< for people
   std::optional<reactor::Instant> until{};  ///< none: until its holder ends it
   reactor::Instant since{};
-  Kib memory{};  ///< of a new VM, which will probably start soon
+  Kib memory{};            ///< of a new VM, which will probably start soon
+  std::int64_t hosts = 0;  ///< for a `minimum`
 
   bool is_leased() const { return holder == Holder::command || holder == Holder::call; }
+  /// True if an operator has asked for it, so that it may last long and is no passing work.
+  bool is_deliberate() const { return holder == Holder::person || holder == Holder::schedule; }
   bool wakes() const { return what == Inhibit::sleep || what == Inhibit::all; }
   /// What waits for this inhibitor says so.
   Reason reason() const;
   static void fields(auto& archive, auto& self) {
     archive("id", self.id)("what", self.what)("holder", self.holder)("why", self.why);
     archive("until_ms", self.until)("since_ms", self.since)("memory_kib", self.memory);
+    archive("hosts", self.hosts);
   }
 };
 

@@ -5,6 +5,7 @@
 #include "actors/base/text.h"
 #include "actors/policy/cloud_limits.h"
 #include "actors/policy/failover.h"
+#include "actors/pool/inhibited.h"
 
 namespace actors {
 
@@ -22,6 +23,13 @@ bool is_quiet(const HostView& view) {
 // 0 if no spares are wanted.
 std::int64_t hosts_with_spares(ClusterView& cluster) {
   return cluster.settings().power.failover_hosts > 0 ? hosts_needed(cluster) : 0;
+}
+
+// False if the schedule would keep an empty host awake. The moves that empty it would save nothing.
+bool fills_minimum(ClusterView& cluster) {
+  const std::int64_t minimum = minimum_of_hosts(cluster.pool());
+  return minimum == 0 || std::ranges::count_if(cluster.hosts(), &HostView::is_in_use) >= minimum ||
+         hosts_with_spares(cluster) >= minimum;
 }
 
 bool keeps_a_vm(const Pool& pool, const Host& host) {
@@ -116,7 +124,7 @@ bool Consolidation::may_fit_elsewhere(const HostView& host) const {
 
 bool Consolidation::keeps_spares(std::int64_t max_hosts) const {
   return hosts_with_spares(cluster_) <= std::max<std::int64_t>(max_hosts, 0) &&
-         (headroom_ == Mcores{} || cluster_.free_cpu() >= headroom_);
+         (headroom_ == Mcores{} || cluster_.free_cpu() >= headroom_) && fills_minimum(cluster_);
 }
 
 Reason Consolidation::sum(ReasonCode code, const Packer::Mark& since) const {

@@ -5,6 +5,7 @@
 #include "actors/policy/cloud_limits.h"
 #include "actors/policy/cluster_view.h"
 #include "actors/policy/failover.h"
+#include "actors/pool/inhibited.h"
 #include "actors/pool/memory.h"
 
 namespace actors {
@@ -60,6 +61,17 @@ bool guests_wait_for_memory(const Pool& pool) {
          });
 }
 
+// Adds spares until the pool has the minimum of hosts that its schedule demands.
+void add_up_to_minimum(const Pool& pool, const std::vector<const Host*>& spares,
+                       std::set<const Host*>& chosen) {
+  const std::int64_t in_use = std::ranges::count_if(pool.in_order(), [&](const Host* host) {
+    return takes_vms(*host) && !is_unused(pool, *host);
+  });
+  const std::int64_t wanted = minimum_of_hosts(pool) - in_use;
+  for (const Host* host : spares)
+    if (std::ssize(chosen) < wanted) chosen.insert(host);
+}
+
 /// 0: it stays awake anyway. 2: after a wake, it could not sleep again today.
 int cost_of_keeping(const HostActor& host) {
   if (host.state() != HostState::awake && host.profile().next_cycle_at) return 2;
@@ -111,13 +123,15 @@ std::set<const Host*> Reserve::choose(Instant now, const Pool& pool) const {
   const PowerSettings& power = pool.settings.power;
   std::int64_t max = wanted(now, power.reserve ? Duration{} : longest_wake(pool), power);
   if (max == 0 && guests_wait_for_memory(pool)) max = 1;
-  if (max <= 0 && power.failover_hosts == 0 && planned_.empty() && !pool.settings.manager)
-    return {};
+  const bool has_other_reasons =
+      power.failover_hosts > 0 || !planned_.empty() || pool.settings.manager || keeps_minimum(pool);
+  if (max <= 0 && !has_other_reasons) return {};
   const std::vector<const Host*> spares = spare_hosts(pool);
   std::set<const Host*> out = for_failover(now, pool, spares);
   for (const Host* host : spares)
     if (std::ssize(out) < max || planned_.contains(host->name())) out.insert(host);
   if (pool.settings.manager) add_headroom(pool, spares, out);
+  if (keeps_minimum(pool)) add_up_to_minimum(pool, spares, out);
   return out;
 }
 

@@ -29,7 +29,8 @@ class Reserve {
   }
 
   bool is_planned() const { return !planned_.empty(); }
-  /// The empty hosts that should stay awake, also for failover, the policy and new VMs.
+  /// The empty hosts that should stay awake, also for failover, the policy, new VMs and the
+  /// schedule.
   std::set<const Host*> choose(reactor::Instant now, const Pool& pool) const;
 
   static void fields(auto& archive, auto& self) {

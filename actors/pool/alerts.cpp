@@ -186,8 +186,7 @@ void Alerts::watch_waits(Instant now, const Pool& pool) {
     if (lasting.insert(vm.id).second) raise(AlertKind::in_use, vm, now, now + kLongMigration);
   for (const Inhibitor& one : pool.inhibitors.all()) {
     const bool frozen = one.id.name == name_of(ports::UseKind::freeze);
-    if (one.holder == Holder::person || !one.wakes() ||
-        now - one.since < (frozen ? kLongFreeze : kLongUse))
+    if (one.is_deliberate() || !one.wakes() || now - one.since < (frozen ? kLongFreeze : kLongUse))
       continue;
     const Change subject = about_subject(pool, one, {.code = inhibited_long, .detail = one.why});
     if (lasting.insert(subject.id).second) raise(AlertKind::in_use, subject, one.since, now);

@@ -86,6 +86,17 @@ const Inhibitor* pauses(const Pool& pool) {
                    [](const Inhibitor& one) { return one.what >= Inhibit::pause; });
 }
 
+const Inhibitor* keeps_minimum(const Pool& pool) {
+  if (pool.inhibitors.all().empty()) return nullptr;
+  return strongest(pool.inhibitors.of_pool(),
+                   [](const Inhibitor& one) { return one.what == Inhibit::minimum; });
+}
+
+std::int64_t minimum_of_hosts(const Pool& pool) {
+  const Inhibitor* inhibitor = keeps_minimum(pool);
+  return inhibitor ? inhibitor->hosts : 0;
+}
+
 Change about_subject(const Pool& pool, const Inhibitor& inhibitor, Reason reason) {
   const std::string host = host_of(pool, inhibitor).text;
   if (const auto& vm = inhibitor.id.vm)

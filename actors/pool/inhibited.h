@@ -22,6 +22,10 @@ const Inhibitor* keeps_awake(const Pool& pool, const Host& host);
 /// person's plain `--what sleep` does not: it only keeps nemuri from saving power.
 const Inhibitor* forbids_reboot(const Pool& pool, const Host& host);
 const Inhibitor* pauses(const Pool& pool);
+/// The inhibitor that keeps a number of hosts awake.
+const Inhibitor* keeps_minimum(const Pool& pool);
+/// That number. 0: there is no such inhibitor.
+std::int64_t minimum_of_hosts(const Pool& pool);
 
 /// A line of the tail about the inhibitor's VM, host or pool. The caller adds the state.
 Change about_subject(const Pool& pool, const Inhibitor& inhibitor, Reason reason);

@@ -4,6 +4,7 @@
 
 #include "actors/base/text.h"
 #include "actors/pool/inhibited.h"
+#include "actors/pool/schedule.h"
 
 namespace actors {
 
@@ -11,6 +12,8 @@ namespace {
 
 // A snapshot may be meant to stay, and people forget consoles. A longer backup has the image open.
 constexpr std::chrono::hours kOverlayLasts{4}, kConsoleLasts{8};
+// An inhibitor of the schedule that an operator has ended returns after this time at the latest.
+constexpr std::chrono::hours kScheduleSuspended{24};
 
 InhibitorId inhibitor_id(const HostId& host, const ports::VmUse& use) {
   return {use.vm, host, std::string{name_of(use.kind)}};
@@ -55,7 +58,16 @@ void Inhibitions::begin(Inhibitor inhibitor) {
 }
 
 void Inhibitions::take(const input::InhibitEnded& event) {
-  if (const Inhibitor* known = pool_.inhibitors.find(event.id)) end(Inhibitor{*known}, "has ended");
+  const Inhibitor* known = pool_.inhibitors.find(event.id);
+  if (!known) return;
+  Inhibitor ended = *known;
+  end(ended, "has ended");
+  if (ended.holder != Holder::schedule) return;
+  // It stays in the list without an effect. Otherwise the schedule would begin it again at once.
+  ended.what = Inhibit::nothing;
+  ended.until =
+      std::min(ended.until.value_or(reactor::Instant::max()), context_.now + kScheduleSuspended);
+  pool_.inhibitors.put(std::move(ended));
 }
 
 // A use stays in the list while its agent reports it. Otherwise it would begin again.
@@ -112,6 +124,7 @@ void Inhibitions::add_uses(const HostId& host, const std::vector<ports::VmUse>& 
 }
 
 void Inhibitions::configure() {
+  schedule_at_ = {};
   const reactor::Instant latest = context_.now + pool_.settings.hold_manual;
   const auto too_long = [&](const Inhibitor& one) {
     return one.holder == Holder::nemuri && one.until > latest;
@@ -122,8 +135,32 @@ void Inhibitions::configure() {
   }
 }
 
-// Nobody can renew a lease while no controller leads.
+// Makes the inhibitors of the schedule equal to those that it demands now. A new controller may not
+// know all VMs yet, so it keeps the inhibitors of the unknown ones until it has met their hosts.
+void Inhibitions::follow_schedule() {
+  constexpr Duration kEvery{1'000};
+  if (context_.now < schedule_at_ || guard_.why_not_leading()) return;
+  if (!pool_.settings.schedule.empty()) schedule_at_ = context_.now + kEvery;
+  const auto wanted = scheduled_inhibitors(context_.now, pool_);
+  const auto has_ended = [&](const Inhibitor& one) {
+    if (one.holder != Holder::schedule || wanted.contains(one.id)) return false;
+    const auto vm = one.id.vm ? pool_.vms.find(*one.id.vm) : pool_.vms.end();
+    if (vm != pool_.vms.end()) return vm->second.requirements.has_value();  // with its labels
+    return !one.id.vm || guard_.synced();
+  };
+  for (const Inhibitor& one : inhibitors_where(pool_.inhibitors.all(), has_ended))
+    end(one, "has ended");
+  for (const auto& [id, next] : wanted) {
+    const Inhibitor* known = pool_.inhibitors.find(id);
+    if (known && known->what == Inhibit::nothing) continue;
+    if (!known || known->why != next.why || known->until != next.until) begin(next);
+  }
+}
+
+// Nobody can renew a lease while no controller leads. Only follow_schedule() ends an inhibitor of
+// the schedule, so that no gap opens between two entries that follow each other.
 bool Inhibitions::is_over(const Inhibitor& inhibitor) const {
+  if (inhibitor.holder == Holder::schedule && inhibitor.what != Inhibit::nothing) return false;
   if (inhibitor.is_leased() &&
       (guard_.why_not_leading() || context_.now < context_.leads_since + kInhibitorLease))
     return false;
@@ -136,6 +173,7 @@ void Inhibitions::tick() {
   for (const Inhibitor& one :
        inhibitors_where(pool_.inhibitors.all(), [this](const auto& it) { return is_over(it); }))
     end(one, "has expired");
+  follow_schedule();
 }
 
 void Inhibitions::save() {

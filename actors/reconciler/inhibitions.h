@@ -1,5 +1,5 @@
-// Begins and ends inhibitors: for operators, for the pool's libvirt socket, and for the uses that
-// agents see. Source: design.md §11.
+// Begins and ends inhibitors: for operators, for the pool's libvirt socket, for the uses that
+// agents see, and for `schedule` in conf.yaml. Source: design.md §11.
 #pragma once
 
 #include "actors/reconciler/pool_guard.h"
@@ -18,17 +18,20 @@ class Inhibitions {
   void take(const input::InhibitEnded& event);
   void take(const input::InfoRead& event);
   void take(const input::AgentReply& event);
-  /// Applies a shorter `hold.manual` at once.
+  /// Applies a shorter `hold.manual` at once, and a new schedule with the next tick.
   void configure();
-  /// Ends those whose time is over.
+  /// Ends those whose time is over, and follows the schedule.
   void tick();
   /// Call this at the end of each turn.
   void save();
+
+  static void fields(auto& archive, auto& self) { archive("schedule_at", self.schedule_at_); }
 
  private:
   void begin(Inhibitor inhibitor);
   void end(const Inhibitor& inhibitor, const char* how);
   void add_uses(const HostId& host, const std::vector<ports::VmUse>& uses);
+  void follow_schedule();
   bool is_over(const Inhibitor& inhibitor) const;
   void call_off_moves(const Host& host);
   void changed(const Inhibitor& inhibitor, PoolState before, Reason why);
@@ -37,6 +40,7 @@ class Inhibitions {
   Pool& pool_;
   const PoolGuard& guard_;
   Vms& vms_;
+  reactor::Instant schedule_at_{};  ///< when to compare the schedule with the inhibitors again
 };
 
 }  // namespace actors

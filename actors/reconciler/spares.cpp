@@ -13,7 +13,8 @@ void Spares::choose() {
   const PowerSettings& power = pool_.settings.power;
   const bool changed = std::exchange(reserved_, context_.room_changes) != context_.room_changes;
   const bool wanted = power.reserve != 0 || power.failover_hosts != 0 || reserve_.is_planned() ||
-                      pool_.settings.reclaim || pool_.settings.manager;
+                      pool_.settings.reclaim || pool_.settings.manager ||
+                      !pool_.settings.schedule.empty();
   if (reserve_at_ != reactor::Instant{} && (!wanted || (!changed && context_.now < reserve_at_)))
     return;
   reserve_at_ = context_.now + kEvery;

@@ -9,6 +9,7 @@ void Reconciler::fields(auto& archive, auto& self) {
   Migrations::fields(archive, self.migrations_);
   PoolGuard::fields(archive, self.guard_);
   CloudNodes::fields(archive, self.cloud_);
+  Inhibitions::fields(archive, self.inhibitions_);
   TargetChecks::fields(archive, self.checks_);
   MigrationQueue::fields(archive, self.queue_);
   Spares::fields(archive, self.spares_);

@@ -147,6 +147,8 @@ class Explainer {
     if (const auto why = host.actor.left_awake(now_, power)) return say("now", *why);
     if (now_ < host.actor.rejections().awake_until(host.actor.since()))
       return say("now", "stays awake for a while, so that you can repair it");
+    if (const Inhibitor* minimum = keeps_minimum(pool_); minimum && host.reserve)
+      return say("now", "stays awake as a reserve; " + minimum->why);
     if (host.reserve && host.limits.keeps_headroom)
       return say("now", "stays awake as a reserve for new VMs, or for growing load");
     if (host.reserve)
@@ -159,9 +161,12 @@ class Explainer {
   }
 
   std::string about_residents(const Host& host) const {
-    const bool keeps_spare = pool_.settings.power.failover_hosts > 0;
-    if (host.use.residents.empty() || !keeps_spare || host.actor.in_maintenance()) return {};
-    return "; they leave only if enough memory stays awake for power.failover_hosts";
+    if (host.use.residents.empty() || host.actor.in_maintenance()) return {};
+    std::string out;
+    if (pool_.settings.power.failover_hosts > 0)
+      out = "; they leave only if enough memory stays awake for power.failover_hosts";
+    if (const Inhibitor* minimum = keeps_minimum(pool_)) out += "; " + minimum->why;
+    return out;
   }
 
   // An idle VM's actor does not follow its load, so the figure comes from its host.

@@ -11,6 +11,7 @@
 #include "drivers/config/contradictions.h"
 #include "drivers/config/hosts.h"
 #include "drivers/config/rules.h"
+#include "drivers/config/schedule.h"
 #include "drivers/config/table.h"
 #include "drivers/yaml/document.h"
 #include "reactor/fd.h"
@@ -29,13 +30,15 @@ Faults whole_file(std::string message) {
 using StateReader = std::function<Members(Loaded&)>;
 
 void read_root(Reader& reader, const YAML::Node& root, const StateReader& state, Loaded& into) {
-  reader.map(root, {settings_table(into), "", "", {"hosts", "rules", "meters"}});
+  reader.map(root, {settings_table(into), "", "", {"hosts", "rules", "schedule", "meters"}});
   if (!reader.places().contains("admission.memory_reserve"))
     into.settings.vm_overhead = actors::ports::kQemuOverhead;
   if (const OpenStackSettings& openstack = into.drivers.openstack; !openstack.cloud.empty())
     into.settings.manager = {openstack.postcopy};
   read_hosts(reader, root["hosts"], state(into), into);
   if (reader.places().contains("rules")) read_rules(reader, root["rules"], "rules", into.settings);
+  if (reader.places().contains("schedule"))
+    read_schedule(reader, root["schedule"], "schedule", into.settings);
   read_meters(reader, root["meters"], into);
   check_together(reader, into);
 }
@@ -121,7 +124,7 @@ std::optional<Loaded> load_leniently(const std::string& path) {
     const auto [root, problem] = yaml::parse(part);
     Reader ignored;
     if (root.IsMap())
-      ignored.map(root, {settings_table(out), "", "", {"hosts", "rules", "meters"}});
+      ignored.map(root, {settings_table(out), "", "", {"hosts", "rules", "schedule", "meters"}});
     return !problem;
   };
   if (!take(text.value()))

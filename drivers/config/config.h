@@ -44,7 +44,7 @@ std::variant<Loaded, Faults> load(const std::string& path, const std::string& le
 /// Like load(), for a text that was read already.
 std::variant<Loaded, Faults> load_text(std::string_view text, const std::string& left_out = {});
 
-/// Reads what it can of a file that may have faults, but no hosts, rules or meters. That is enough
+/// Reads what it can of a file that may have faults, but none of its lists. That is enough
 /// to find a controller's socket, or to send an alert. None: the file cannot be read.
 std::optional<Loaded> load_leniently(const std::string& path);
 

@@ -1,5 +1,6 @@
 #include <algorithm>
 
+#include "drivers/config/schedule.h"
 #include "drivers/config/table.h"
 
 namespace drivers::config {
@@ -66,14 +67,14 @@ void compare_hosts(Loaded& before, Loaded& after, Changes& out) {
   if (old_order != new_order) out.push_back({"hosts: order " + old_order + " -> " + new_order});
 }
 
-void compare_rules(std::vector<actors::VmRule>& before, std::vector<actors::VmRule>& after,
-                   Changes& out) {
+template <class Entry>
+void compare_lists(const std::string& key, std::vector<Entry>& before, std::vector<Entry>& after,
+                   Table (*table_of)(Entry&), Changes& out) {
   const std::size_t max = std::max(before.size(), after.size());
   before.resize(max);
   after.resize(max);
   for (std::size_t i = 0; i < max; ++i)
-    compare(rule_table(before[i]), rule_table(after[i]), "rules[" + std::to_string(i + 1) + "].",
-            out);
+    compare(table_of(before[i]), table_of(after[i]), key + "[" + std::to_string(i + 1) + "].", out);
 }
 
 }  // namespace
@@ -81,7 +82,8 @@ void compare_rules(std::vector<actors::VmRule>& before, std::vector<actors::VmRu
 std::vector<Change> difference(Loaded before, Loaded after) {
   Changes out;
   compare(settings_table(before), settings_table(after), "", out);
-  compare_rules(before.settings.rules, after.settings.rules, out);
+  compare_lists("rules", before.settings.rules, after.settings.rules, rule_table, out);
+  compare_lists("schedule", before.settings.schedule, after.settings.schedule, schedule_table, out);
   if (before.drivers.energy.meters != after.drivers.energy.meters)
     out.push_back({"meters: changed"});  // without details, because a URL may contain a password
   compare_hosts(before, after, out);

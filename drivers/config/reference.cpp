@@ -2,6 +2,7 @@
 #include <fmt/ranges.h>
 
 #include "drivers/config/hosts.h"
+#include "drivers/config/schedule.h"
 #include "drivers/config/table.h"
 #include "drivers/config/wake_methods.h"
 
@@ -55,6 +56,11 @@ while the host runs VMs.
 ## rules
 A list of rules for VMs. If a rule is broken, nemuri moves a VM, or says why it cannot. A VM can
 also bring its own rules as [labels](operation.md#rules-and-labels).
+
+{}
+## schedule
+A list of what nemuri must respect at certain times of the week, or always. It may have up to 100
+entries. [operation.md](operation.md#office-hours-and-minimums) has examples.
 
 {}
 ## meters
@@ -111,10 +117,11 @@ std::string reference() {
   actors::HostConfig host;
   HostPower host_power;
   actors::VmRule rule;
+  actors::ScheduleEntry entry;
   MeterSettings meter;
   return fmt::format(kPage, describe_sections(), describe(host_table(host, host_power)),
                      describe_wake_methods(), describe(rule_table(rule)),
-                     describe(meter_table(meter)));
+                     describe(schedule_table(entry)), describe(meter_table(meter)));
 }
 
 }  // namespace drivers::config

@@ -7,7 +7,7 @@
 
 namespace drivers::config {
 
-/// All settings except the lists `hosts`, `rules` and `meters`.
+/// All settings except the lists `hosts`, `rules`, `schedule` and `meters`.
 Table settings_table(Loaded& into);
 
 /// The settings of one entry of `rules`.

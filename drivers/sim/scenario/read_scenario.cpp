@@ -1,6 +1,7 @@
 
 #include "actors/ports/memory.h"
 #include "drivers/config/rules.h"
+#include "drivers/config/schedule.h"
 #include "drivers/config/table.h"
 #include "drivers/sim/scenario/overrides.h"
 #include "drivers/sim/scenario/reading.h"
@@ -27,8 +28,12 @@ void read_conf(Reading& in, const YAML::Node& node, const char* prefix = "conf."
   if (!node.IsMap())
     return in.reader.fault(node.Mark(), "conf", "is not a section; expected settings of conf.yaml");
   config::Loaded conf{in.out.settings, {}};
-  in.reader.map(node, {config::settings_table(conf), prefix, "", {"rules"}});
+  in.reader.map(node, {config::settings_table(conf), prefix, "", {"rules", "schedule"}});
   in.out.settings = conf.settings;
+  if (const std::string key = prefix + std::string{"schedule"}; in.reader.places().contains(key)) {
+    in.out.settings.schedule.clear();
+    config::read_schedule(in.reader, node["schedule"], key, in.out.settings);
+  }
   // Scenarios from papers count a VM with its size only. `memory.reclaim` must also count each
   // QEMU.
   if (conf.settings.reclaim) in.out.settings.vm_overhead = actors::ports::kQemuOverhead;

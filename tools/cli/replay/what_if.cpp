@@ -61,11 +61,11 @@ class Simulated {
   const Outcome& outcome() const { return outcome_; }
 
  private:
-  // The shadow itself keeps the VMs in place that have an inhibitor.
+  // The shadow itself keeps the VMs in place that have an inhibitor, and it follows the schedule.
   void follow_inhibitors(const Pool& real) {
     std::set<actors::InhibitorId> ended = std::exchange(inhibitors_, {});
     for (actors::Inhibitor one : real.inhibitors.all()) {
-      if (one.id.vm) continue;
+      if (one.id.vm || one.holder == actors::Holder::schedule) continue;
       ended.erase(one.id);
       inhibitors_.insert(one.id);
       const auto& known = shadow_.pool()->inhibitors.all();

@@ -363,6 +363,15 @@ void use_swap(Random random, bool has_faults, Scenario& out) {
   }
 }
 
+// Office hours begin and end while the faults last. Some pools have a minimum at all times.
+void add_schedule(Random random, Scenario& out) {
+  const Duration from = out.wall % std::chrono::days{1} + ms(random, 0, kCalm.count() / 2);
+  out.settings.schedule = {{.time = {.from = from, .lasts = ms(random, 1'000, kCalm.count() / 2)},
+                            .min_hosts = random.between(0, std::ssize(out.hosts) + 1),
+                            .no_moves = {random.pick(out.vms).name}}};
+  if (random.chance(300)) out.settings.schedule.push_back({.min_hosts = 2});
+}
+
 }  // namespace
 
 Scenario chaos_scenario(ChaosSeed seed) {
@@ -396,6 +405,7 @@ Scenario chaos_scenario(ChaosSeed seed) {
   if (seed.seed % 13 == 10 && seed.rate > 0) upgrade_qemu(random.branch(13), out);
   if (seed.seed % 8 == 7) mark_for_autostart(out);
   if (seed.seed % 16 == 15 && seed.rate > 0) cut_power(random.branch(10), out);
+  if (random.branch(19).chance(150)) add_schedule(random.branch(20), out);
   for (const HostModel& host : out.hosts)
     out.settings.hosts.push_back(host.plan);
   return out;

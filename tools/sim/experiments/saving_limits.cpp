@@ -4,6 +4,7 @@
 
 #include "actors/base/text.h"
 #include "actors/policy/rules.h"
+#include "actors/pool/inhibited.h"
 #include "tools/sim/experiments/pool_copy.h"
 #include "tools/sim/experiments/shadow.h"
 
@@ -30,6 +31,9 @@ class SavingLimits {
     for (const actors::Host* host : awake_)
       examine(*host);
     examine_sizes();
+    if (const auto* minimum = keeps_minimum(shadow_);
+        minimum && minimum->hosts >= std::ssize(awake_))
+      found_["schedule"] = minimum->why;
     return std::move(found_);
   }
 
@@ -52,7 +56,8 @@ class SavingLimits {
     if (is_sleepless(&host) && (empty || std::ranges::count_if(awake_, is_sleepless) > 1))
       return why_sleepless(real_.hosts.at(host.name()).actor);
     if (host.actor.profile().next_cycle_at) return " has reached `power.max_cycles_per_day`";
-    if (!empty || !host.reserve || shadow_.settings.power.failover_hosts > 0) return {};
+    const bool has_own_line = shadow_.settings.power.failover_hosts > 0 || keeps_minimum(shadow_);
+    if (!empty || !host.reserve || has_own_line) return {};
     return shadow_.settings.power.reserve == 0
                ? " is a reserve for growing load, because hosts wake slowly"
                : " is a reserve, as `power.reserve_hosts` demands";
