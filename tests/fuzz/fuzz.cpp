@@ -193,7 +193,7 @@ void power(Text text) {
 void trace(Text text) {
   for (const auto format :
        {drivers::sim::TraceFormat::planetlab, drivers::sim::TraceFormat::bitbrains})
-    (void)drivers::sim::read_trace(std::string{text}, format, "trace");
+    (void)drivers::sim::read_trace(text, format, "trace");
 }
 
 void wakes(Text text) {

@@ -28,6 +28,10 @@ std::string bitbrains(const std::string& text) {
   return read.ok() ? "" : read.error().detail;
 }
 
+std::vector<std::int16_t> per_mille(const TraceRow& row) {
+  return per_mille_of(row, LoadUnit::percent, 1);
+}
+
 std::string scenario_with(const std::string& vms) {
   return "length: 60s\nlink: {bandwidth_mb_s: 100}\nhosts:\n"
          "  - {name: wh, role: warehouse, cores: 8, memory: 64GiB}\nvms:\n  - " +
@@ -41,19 +45,19 @@ std::string faults_of(const std::string& vms) {
 TEST_CASE("trace: PlanetLab: a name, then percent") {
   const auto read = read_trace("node a,24,0\r\nb,100,7\n", TraceFormat::planetlab, "f");
   REQUIRE(read.ok());
-  REQUIRE(read.value().size() == 2);
-  CHECK(read.value()[0].name == "node a");
-  CHECK(read.value()[0].per_mille == std::vector<std::int16_t>{240, 0});
-  CHECK(read.value()[1].per_mille == std::vector<std::int16_t>{1'000, 70});
-  CHECK(read.value()[1].vcpus == 0);
+  REQUIRE(read.value().rows.size() == 2);
+  CHECK(read.value().rows[0].name == "node a");
+  CHECK(per_mille(read.value().rows[0]) == std::vector<std::int16_t>{240, 0});
+  CHECK(per_mille(read.value().rows[1]) == std::vector<std::int16_t>{1'000, 70});
+  CHECK(read.value().rows[1].vcpus == 0);
 }
 
 TEST_CASE("trace: Bitbrains: cores and RAM of the VM, then tenths of a percent") {
   const auto read = read_trace("2,4,2926,3976,0,1054\n", TraceFormat::bitbrains, "f");
   REQUIRE(read.ok());
-  CHECK(read.value()[0].vcpus == 4);
-  CHECK(read.value()[0].memory.count == 3'976 * 1'024);
-  CHECK(read.value()[0].per_mille == std::vector<std::int16_t>{0, 1'054});
+  CHECK(read.value().rows[0].vcpus == 4);
+  CHECK(read.value().rows[0].memory.count == 3'976 * 1'024);
+  CHECK(per_mille(read.value().rows[0]) == std::vector<std::int16_t>{0, 1'054});
 }
 
 TEST_CASE("trace: what is wrong: file, line, column and what was expected") {
@@ -82,17 +86,30 @@ TEST_CASE("trace: as a spreadsheet saves it") {
   const auto read =
       read_trace("\xef\xbb\xbf\"mail\", 7.54,\"33\"\r\n,,\r\n\r\n", TraceFormat::planetlab, "f");
   REQUIRE(read.ok());
-  REQUIRE(read.value().size() == 1);
-  CHECK(read.value()[0].name == "mail");
-  CHECK(read.value()[0].per_mille == std::vector<std::int16_t>{75, 330});
+  REQUIRE(read.value().rows.size() == 1);
+  CHECK(read.value().rows[0].name == "mail");
+  CHECK(per_mille(read.value().rows[0]) == std::vector<std::int16_t>{75, 330});
 }
 
-TEST_CASE("trace: a header or a time does not become a VM") {
-  CHECK(planetlab("Name,1,2\nmail,7,9\n").starts_with("f:1: 'Name' begins a header"));
-  CHECK(planetlab("3/9/2026 7:15,7,9\n").starts_with("f:1: '3/9/2026 7:15' is a time"));
-  CHECK(planetlab("1770000000,7\n1770000060,8\n1770000120,9\n")
-            .starts_with("f:3: '1770000120' is a time"));
-  CHECK(planetlab("10.0.0.1,7\n146-179_surfsnel,8\n").empty());
+TEST_CASE("scenario: a trace with times gives the step, and all its VMs together show the unit") {
+  const TraceFolder folder;
+  const std::string path = folder.plain("time,mail,dns\n08:00,1,40\n08:01,2,50\n");
+  const auto entry = [&](const std::string& name, const std::string& more = "") {
+    return "{name: " + name + ", on: wh, vcpus: 2, memory: 1GiB, load: {trace: " + path + more +
+           "}}";
+  };
+  const auto load_of = [&](const std::string& entries) {
+    return std::get<LoadTrace>(
+        std::get<Scenario>(read_scenario(scenario_with(entries))).vms[0].load);
+  };
+  const LoadTrace both = load_of(entry("mail") + "\n  - " + entry("dns"));
+  CHECK(both.every == Duration{60'000});
+  CHECK(both.per_mille == std::vector<std::int16_t>{10, 20});
+  CHECK(faults_of(entry("mail")).contains("may be percent or cores; give `unit`"));
+  CHECK(load_of(entry("mail", ", unit: cores")).per_mille == std::vector<std::int16_t>{500, 1'000});
+  CHECK(faults_of(entry("dns", ", unit: cores"))
+            .contains(":3: the load 50 of 'dns' is more than its 2 vCPUs"));
+  CHECK(faults_of(entry("dns", ", every: 5m")).contains("the times in the trace are 1m apart"));
 }
 
 TEST_CASE("scenario: a trace: a VM gets the row with its name") {
@@ -123,14 +140,14 @@ TEST_CASE("scenario: what would be dropped, wrong or too large is a fault") {
 TEST_CASE("packed file: what is plain, is cut off, or is not there") {
   const TraceFolder folder;
   const auto fault = [](const std::string& path) {
-    const auto read = read_packed(path);
+    const auto read = load_trace(path, TraceFormat::planetlab);
     return read.ok() ? "" : read.error().detail;
   };
   const std::string path = folder.packed("a,1\n");
-  CHECK(read_packed(path).value() == "a,1\n");
+  CHECK(load_trace(path, TraceFormat::planetlab).value().rows.at(0).name == "a");
   CHECK(fault(path + "x").find(path + "x: cannot be opened: No such file") == 0);
   folder.plain("a,1\n");
-  CHECK(read_packed(path).value() == "a,1\n");
+  CHECK(load_trace(path, TraceFormat::planetlab).value().rows.at(0).name == "a");
   folder.plain("");
   CHECK(fault(path) == path + ": is empty");
   folder.packed("");
@@ -210,11 +227,9 @@ TEST_CASE("trace: real ones, where NEMURI_TRACES is their folder") {
     return;
   }
   const auto rows = [](const std::string& name, TraceFormat format) {
-    const auto text = read_packed(fs::path{traces()} / name);
-    REQUIRE(text.ok());
-    const auto trace = read_trace(text.value(), format, name);
+    const auto trace = load_trace(fs::path{traces()} / name, format);
     REQUIRE(trace.ok());
-    return std::pair{trace.value().size(), trace.value().front().per_mille.size()};
+    return std::pair{trace.value().rows.size(), trace.value().length()};
   };
   CHECK(rows("20110303.csv.gz", TraceFormat::planetlab) == std::pair{1'052ul, 288ul});
   CHECK(rows("20110306.csv.gz", TraceFormat::planetlab) == std::pair{898ul, 288ul});

@@ -19,7 +19,7 @@ foreach(package nemuri nemuri-agent)
   install_unit(${package} ${package}.service ${package}.service)
   # The programs contain code of these libraries.
   install(FILES LICENSE DESTINATION share/${package}/licenses RENAME nemuri COMPONENT ${package})
-  foreach(library libcli11-dev libfmt-dev libhiredis-dev libjs-dygraphs libpugixml-dev libspdlog-dev libyaml-cpp-dev nlohmann-json3-dev)
+  foreach(library libcli11-dev libcsv-dev libfmt-dev libhiredis-dev libjs-dygraphs libpugixml-dev libspdlog-dev libyaml-cpp-dev nlohmann-json3-dev)
     if(EXISTS /usr/share/doc/${library}/copyright)
       install(FILES /usr/share/doc/${library}/copyright DESTINATION share/${package}/licenses RENAME ${library} COMPONENT ${package})
     endif()

@@ -12,6 +12,7 @@ if(NOT CMAKE_BUILD_TYPE STREQUAL "Release")
   with(yaml-cpp yaml-cpp)
   with(hiredis PkgConfig::HIREDIS)
   with(pugixml PkgConfig::PUGIXML)
+  with(csv ${CSV})
   with(curl PkgConfig::CURL)
   return()
 endif()
@@ -21,10 +22,11 @@ string(APPEND CMAKE_EXE_LINKER_FLAGS_RELEASE " -static-libstdc++ -static-libgcc"
 
 # These change their ABI, or some systems lack them. Their licences ask only for a notice (install.cmake).
 # libvirt, GnuTLS, libsystemd and libmicrohttpd have the LGPL, and stay shared.
+# libcsv has it, too, but Enterprise Linux lacks that library. The LGPL allows this, because anybody can link nemuri anew from its source.
 set(FMT_FLAG -DFMT_HEADER_ONLY -DSPDLOG_FMT_EXTERNAL)
 with(fmt)
 with(spdlog)
-foreach(name yaml-cpp hiredis pugixml)
+foreach(name yaml-cpp hiredis pugixml csv)
   find_library(${name}_FILE NAMES lib${name}.a ${name} REQUIRED)
   with(${name} ${${name}_FILE})
 endforeach()

@@ -71,7 +71,7 @@ LoadModes read_modes(Reading& in, const YAML::Node& node, const Place& place) {
 }
 
 bool is_trace(const YAML::Node& node) {
-  constexpr std::array kKeys{"trace", "format", "every", "full", "part", "row"};
+  constexpr std::array kKeys{"trace", "format", "unit", "every", "full", "part", "row"};
   return std::ranges::any_of(kKeys, [&](const char* key) { return node[key].IsDefined(); });
 }
 
@@ -116,6 +116,7 @@ std::optional<std::string> bad_part(const std::string& text) {
 struct TraceEntry {
   LoadTrace load;
   TraceFormat format = TraceFormat::planetlab;
+  LoadUnit unit = LoadUnit::automatic;
   std::string part = "1/1";
   std::int64_t row = 0;  ///< row within the part, from 1; 0: all rows
 };
@@ -131,18 +132,17 @@ const Trace* find_trace(Reading& in, const YAML::Node& node, const std::string& 
   }
   const auto [found, is_new] = in.traces.try_emplace({path, format});
   if (is_new) {
-    auto text = read_packed(path);
-    auto trace = text.ok() ? read_trace(text.value(), format, path) : text.error();
+    auto trace = load_trace(path, format);
     if (trace.ok())
       found->second = std::move(trace).value();
     else
       in.reader.fault(node.Mark(), label, trace.error().detail);
   }
-  return found->second.empty() ? nullptr : &found->second;
+  return found->second.rows.empty() ? nullptr : &found->second;
 }
 
 // All parts have the same size, but the last one may be smaller.
-std::vector<const TraceRow*> rows_of(const Trace& trace, const TraceEntry& entry) {
+std::vector<const TraceRow*> rows_of(const std::vector<TraceRow>& trace, const TraceEntry& entry) {
   const Part part = parse_part(entry.part).value_or(Part{});
   const std::size_t size = (trace.size() + part.of - 1) / part.of;
   std::vector<const TraceRow*> out;
@@ -153,12 +153,31 @@ std::vector<const TraceRow*> rows_of(const Trace& trace, const TraceEntry& entry
   return row < out.size() ? std::vector{out[row]} : std::vector<const TraceRow*>{};
 }
 
+// Takes the step from the file, if that has times. Checks that the trace lasts long enough.
+void take_times(Reading& in, const YAML::Node& node, const std::string& label, const Trace& trace,
+                LoadTrace& load) {
+  const auto text = [](Duration time) {
+    return config::show_quantity(time.count(), Measure::milliseconds);
+  };
+  if (node["every"] && trace.every && trace.every != load.every)
+    in.reader.fault(node["every"].Mark(), label + ".every",
+                    "the times in the trace are " + text(*trace.every) + " apart; remove this key");
+  load.every = trace.every.value_or(load.every);
+  const Duration covered = load.every * static_cast<std::int64_t>(trace.length());
+  if (covered < in.out.length)
+    in.reader.fault(node.Mark(), label,
+                    "the trace ends after " + text(covered) +
+                        ", before the scenario does; shorten `length`" +
+                        (trace.every ? "" : ", or correct `every`"));
+}
+
 }  // namespace
 
 LoadPlan read_trace_load(Reading& in, const YAML::Node& node, const std::string& label,
                          std::int64_t vcpus) {
   TraceEntry entry;
   const config::Table table{{"format", config::choice_of(entry.format)},
+                            {"unit", config::choice_of(entry.unit)},
                             {"every", Number{&entry.load.every, Measure::milliseconds, 1, kDay}},
                             {"full", share(entry.load.full)},
                             {"part", Text{&entry.part, bad_part}},
@@ -166,21 +185,34 @@ LoadPlan read_trace_load(Reading& in, const YAML::Node& node, const std::string&
   in.reader.map(node, {table, label + ".", "", {"trace"}});
   if (vcpus > 0 && entry.load.full > vcpus * kMcoresPerCore * kUcoresPerMcore)
     in.reader.fault(node.Mark(), label + ".full", "is more than its vCPUs can use");
-  LoadPlan plan{entry.load};
   const Trace* trace = find_trace(in, node, label, entry.format);
-  if (!trace) return plan;
-  const Duration covered = entry.load.every * std::ssize(trace->front().per_mille);
-  if (covered < in.out.length)
-    in.reader.fault(node.Mark(), label,
-                    "the trace ends after " +
-                        config::show_quantity(covered.count(), Measure::milliseconds) +
-                        ", before the scenario does; shorten `length`, or correct `every`");
-  plan.rows = rows_of(*trace, entry);
+  if (!trace) return {entry.load};
+  take_times(in, node, label, *trace, entry.load);
+  LoadPlan plan{entry.load, rows_of(trace->rows, entry)};
+  plan.use = &in.trace_uses.try_emplace({trace, entry.unit}, node.Mark(), label).first->second;
   if (plan.rows.empty())
     in.reader.fault(
         node.Mark(), label,
-        "names rows that are not there: the trace has " + std::to_string(trace->size()));
+        "names rows that are not there: the trace has " + std::to_string(trace->rows.size()));
   return plan;
+}
+
+void follow_traces(Reading& in) {
+  for (const auto& [key, use] : in.trace_uses) {
+    std::map<const TraceRow*, std::int64_t> vcpus;
+    for (const auto& [vm, row] : use.vms)
+      vcpus[row] = in.out.vms[vm].vcpus;
+    const auto vcpus_of = [&](const TraceRow& row) {
+      return vcpus.contains(&row) ? vcpus.at(&row) : 0;
+    };
+    const auto unit = unit_of(*key.first, key.second, vcpus_of, "`unit`");
+    if (!unit.ok() && !use.vms.empty()) in.reader.fault(use.mark, use.label, unit.error().detail);
+    if (!unit.ok()) continue;
+    for (const auto& [vm, row] : use.vms) {
+      VmModel& model = in.out.vms[vm];
+      std::get<LoadTrace>(model.load).per_mille = per_mille_of(*row, unit.value(), model.vcpus);
+    }
+  }
 }
 
 std::string trace_path(Reading& in, const YAML::Node& node) {

@@ -23,9 +23,7 @@ std::vector<NeedStep> read_needs(Reading& in, const YAML::Node& node, const std:
 }
 
 void read_activity(Reading& in, const YAML::Node& node, TraceFormat format) {
-  const std::string path = trace_path(in, node);
-  const auto text = read_packed(path);
-  auto trace = text.ok() ? read_trace(text.value(), format, path) : text.error();
+  auto trace = load_trace(trace_path(in, node), format);
   if (!trace.ok()) return in.reader.fault(node.Mark(), "memory_trace", trace.error().detail);
   in.activity = std::move(trace).value();
 }
@@ -34,16 +32,18 @@ void read_activity(Reading& in, const YAML::Node& node, TraceFormat format) {
 // that the guest keeps it for an hour, and that it comes on top of a base.
 std::vector<NeedStep> needs_of(const Reading& in, const TraceRow& cpu, const VmModel& vm) {
   constexpr std::int64_t kMaxPerMille = 950;
-  const auto row = std::ranges::find(in.activity, cpu.name, &TraceRow::name);
-  if (row == in.activity.end()) return {};
+  const std::vector<TraceRow>& rows = in.activity.rows;
+  const auto row = std::ranges::find(rows, cpu.name, &TraceRow::name);
+  if (row == rows.end()) return {};
   const Duration every = std::get<LoadTrace>(vm.load).every;
   const std::int64_t base_pct =
       reactor::Random{static_cast<std::uint64_t>(in.out.seed)}
-          .branch(static_cast<std::uint64_t>(row - in.activity.begin()))
+          .branch(static_cast<std::uint64_t>(row - rows.begin()))
           .between(in.base_need_pct, std::max(in.base_need_pct, in.base_need_to_pct));
-  const auto first = row->per_mille.begin();
+  const std::vector<std::int16_t> per_mille = per_mille_of(*row, LoadUnit::percent, vm.vcpus);
+  const auto first = per_mille.begin();
   std::vector<NeedStep> out;
-  for (std::int64_t i = 0; i < std::ssize(row->per_mille); ++i) {
+  for (std::int64_t i = 0; i < std::ssize(per_mille); ++i) {
     const std::int64_t active = *std::max_element(
         first + std::max<std::int64_t>(i - std::chrono::hours{1} / every, 0), first + i + 1);
     const actors::Kib need = vm.memory * std::min(base_pct * 10 + active, kMaxPerMille) / 1'000;

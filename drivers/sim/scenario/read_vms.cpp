@@ -57,9 +57,8 @@ void read_place(Reading& in, const YAML::Node& node, const std::string& label, V
   }
 }
 
-// Copies the row's values into the load. Takes vCPUs and memory from the row if the VM has none.
+// Takes vCPUs and memory from the row if the VM has none.
 void follow(const TraceRow& row, LoadTrace& load, VmModel& vm) {
-  load.per_mille = row.per_mille;
   if (vm.vcpus == 0) vm.vcpus = std::max(row.vcpus, std::int64_t{1});
   if (load.full == 0) load.full = vm.vcpus * kMcoresPerCore * kUcoresPerMcore;
   if (vm.memory.count == 0) vm.memory = row.memory;
@@ -85,7 +84,7 @@ void add_all(Reading& in, const YAML::Node& node, const std::string& label, cons
     vm.binding = binding_of(vms, vm.memory);
     vm.pins_memory = vms.has_huge_pages;
     if (const auto& rows = vms.load.rows;
-        !rows.empty() && vm.needs.empty() && !in.activity.empty()) {
+        !rows.empty() && vm.needs.empty() && !in.activity.rows.empty()) {
       const TraceRow& row = *rows[static_cast<std::size_t>(n) % rows.size()];
       vm.needs = needs_of(in, row, vm);
       if (vm.needs.empty())
@@ -93,6 +92,9 @@ void add_all(Reading& in, const YAML::Node& node, const std::string& label, cons
     }
     if (!in.vm_names.insert(vm.name).second)
       in.reader.fault(node.Mark(), label + "name", "'" + vm.name + "' is given twice");
+    if (const auto& rows = vms.load.rows; !rows.empty())
+      vms.load.use->vms.emplace_back(in.out.vms.size(),
+                                     rows[static_cast<std::size_t>(n) % rows.size()]);
     in.out.vms.push_back(std::move(vm));
   }
 }
@@ -169,6 +171,7 @@ void read_vm(Reading& in, const YAML::Node& node, const std::string& label) {
 void read_vms(Reading& in, const YAML::Node& root) {
   each(in, root, "vms",
        [&](const YAML::Node& node, const std::string& label) { read_vm(in, node, label); });
+  follow_traces(in);
 }
 
 }  // namespace drivers::sim

@@ -15,6 +15,14 @@
 
 namespace drivers::sim {
 
+/// The VMs that follow rows of one trace. They get their loads at the end, because only all of them
+/// together show the unit of the trace.
+struct TraceUse {
+  YAML::Mark mark{};  ///< of the first entry with this trace
+  std::string label{};
+  std::vector<std::pair<std::size_t, const TraceRow*>> vms{};  ///< by their place in the scenario
+};
+
 struct Reading {
   config::Reader reader;
   Scenario out;
@@ -24,6 +32,7 @@ struct Reading {
   std::filesystem::path folder;  ///< relative paths of traces start there
   std::string trace;             ///< default trace file for loads; empty: not given
   std::map<std::pair<std::string, TraceFormat>, Trace> traces;  ///< cache of parsed files
+  std::map<std::pair<const Trace*, LoadUnit>, TraceUse> trace_uses;
   Trace activity;  ///< of the memory of the VMs with a trace; may be empty
   std::int64_t base_need_pct = 25;
   std::int64_t base_need_to_pct = 0;  ///< if above that, each VM draws its own base between them
@@ -42,6 +51,7 @@ using Entry = std::function<void(const YAML::Node&, const std::string& label)>;
 struct LoadPlan {
   LoadModel load;                       ///< the same for each VM; a LoadTrace is still empty
   std::vector<const TraceRow*> rows{};  ///< the trace rows for the VMs; empty: no trace
+  TraceUse* use = nullptr;              ///< of their trace
 };
 
 // The parts of the file. They must be read in this order.
@@ -58,6 +68,8 @@ LoadPlan read_load(Reading& in, const YAML::Node& node, const std::string& label
                    std::int64_t vcpus);
 LoadPlan read_trace_load(Reading& in, const YAML::Node& node, const std::string& label,
                          std::int64_t vcpus);
+/// Gives the VMs the values of their rows. Call this after the last VM.
+void follow_traces(Reading& in);
 /// Reads the steps of a guest's need.
 std::vector<NeedStep> read_needs(Reading& in, const YAML::Node& node, const std::string& label);
 void read_activity(Reading& in, const YAML::Node& node, TraceFormat format);

@@ -1,220 +1,307 @@
 #include "drivers/sim/scenario/trace.h"
 
 #include <fmt/format.h>
-#include <zlib.h>
 
 #include <algorithm>
 #include <array>
-#include <cctype>
-#include <cerrno>
-#include <charconv>
 #include <cmath>
-#include <cstring>
-#include <memory>
-#include <optional>
+#include <map>
 
-#include "actors/base/text.h"
+#include "drivers/sim/scenario/trace_grid.h"
+#include "drivers/sim/scenario/trace_layout.h"
 
 namespace drivers::sim {
 
-using reactor::Errc;
-using reactor::Error;
-
 namespace {
 
-struct Format {
+using Problem = std::optional<std::string>;
+
+constexpr std::size_t kShown = 40;  // characters of a wrong cell in an error
+constexpr std::size_t kMaxVmsOfTrace = 1'000'000;
+
+std::string wrong_cell(const CsvRecord& record, std::size_t column, std::string_view expected) {
+  return fmt::format("column {} is '{}'; expected {}", column + 1,
+                     record.cells[column].substr(0, kShown), expected);
+}
+
+Problem beyond_limits(const Trace& trace, std::size_t values) {
+  if (trace.rows.size() > kMaxVmsOfTrace) return "has more than 1 000 000 VMs";
+  if (values <= kMaxTraceValues) return std::nullopt;
+  return "has more than 64 000 000 values; export longer steps, or a shorter time";
+}
+
+/// A format of published traces: a line for each VM, without times, and with no value missing.
+struct FixedFormat {
   std::size_t heads;      ///< number of columns before the values
   std::string_view head;  ///< names of these columns
-  std::int64_t scale;     ///< from a value to per mille; 0: the value is MB
+  double to_percent;      ///< factor for a value; 0: the value is MB
   std::int64_t max;       ///< largest value
   std::string_view value;
 };
 
-const Format& format_of(TraceFormat format) {
-  static constexpr Format kPlanetlab{1, "name", 10, 100, "a number of percent, 0 to 100"};
-  static constexpr Format kBitbrains{4, "name,cores,MHz,RAM_MB", 1, 10'000,
-                                     "a number of tenths of a percent, 0 to 10000"};
-  static constexpr Format kPercent{4, kBitbrains.head, 10, 200,
-                                   "a number of percent; for MB, set memory_format=memory_mb"};
-  static constexpr Format kMegabytes{4, kBitbrains.head, 0, INT32_MAX, "a number of MB"};
+const FixedFormat& fixed_format(TraceFormat format) {
+  static constexpr FixedFormat kPlanetlab{1, "name", 1, 100, "a number of percent, 0 to 100"};
+  static constexpr FixedFormat kBitbrains{4, "name,cores,MHz,RAM_MB", 0.1, 10'000,
+                                          "a number of tenths of a percent, 0 to 10000"};
+  static constexpr FixedFormat kPercent{4, kBitbrains.head, 1, 200,
+                                        "a number of percent; for MB, set memory_format=memory_mb"};
+  static constexpr FixedFormat kMegabytes{4, kBitbrains.head, 0, INT32_MAX, "a number of MB"};
   static constexpr std::array kAll{kPlanetlab, kBitbrains, kPercent, kMegabytes};
   return kAll.at(static_cast<std::size_t>(format));
 }
 
-constexpr std::size_t kShown = 40;  // characters of a wrong value in an error
-constexpr std::int64_t kMaxCores = 10'000, kMaxMebibytes = 1'000'000'000;
-constexpr std::int64_t kKibPerMib = 1'024;
-
-constexpr std::size_t kMaxLines = 1'000'000, kMaxColumns = 10'000'000;
-
-// Spreadsheets put quotes around a cell, and people put spaces.
-std::string_view trimmed(std::string_view text) {
-  constexpr std::string_view kAround = " \t\r\"";
-  const std::size_t first = text.find_first_not_of(kAround);
-  if (first == text.npos) return {};
-  return text.substr(first, text.find_last_not_of(kAround) + 1 - first);
-}
-
-std::vector<std::string_view> split(std::string_view text, char at) {
-  std::vector<std::string_view> out;
-  for (std::size_t begin = 0; begin <= text.size();) {
-    const std::size_t end = std::min(text.find(at, begin), text.size());
-    out.push_back(trimmed(text.substr(begin, end - begin)));
-    begin = end + 1;
-  }
-  return out;
-}
-
-// A header can have numbers above its values, such as minutes. Then only its first word shows it.
-bool is_title_of_names(std::string word) {
-  constexpr auto kTitles = std::to_array<std::string_view>(
-      {"date", "domain", "guest", "host", "id", "instance", "minute", "name", "time", "timestamp",
-       "vm", "vm name", "vm_name", "vms"});
-  std::ranges::transform(word, word.begin(), [](unsigned char c) { return std::tolower(c); });
-  return std::ranges::count(kTitles, word) > 0;
-}
-
-// True for "08:05", "2027-01-04", "1/4/2027 8:05 AM", and the like.
-bool is_time(std::string_view name) {
-  const auto is_digit = [](char c) { return c >= '0' && c <= '9'; };
-  std::string shape;
-  for (const char c : name.substr(0, kShown))
-    shape += is_digit(c) ? '0' : c;
-  return shape.starts_with('0') && (shape.contains("0:00") || shape == "0000-00-00");
-}
-
-// True if the names are seconds or milliseconds since 1970, in equal steps of more than 1.
-bool are_timestamps(const Trace& rows) {
-  constexpr std::int64_t kYear2001 = 1'000'000'000;
-  if (rows.size() < 3) return false;
-  const auto at = [&](std::size_t i) { return actors::to_number(rows[i].name).value_or(0); };
-  return at(0) >= kYear2001 && at(1) - at(0) > 1 && at(2) - at(1) == at(1) - at(0);
-}
-
-/// Reads one line. `wrong` gets the first error.
-class LineReader {
+class FixedReader {
  public:
-  LineReader(const Format& format, std::string_view line)
-      : format_(format), columns_(split(line, ',')) {}
-
-  TraceRow read() {
-    TraceRow row;
-    if (columns_.size() <= format_.heads || columns_.front().empty()) {
-      wrong = fmt::format("has {} columns; expected {} and then values, with commas between them",
-                          columns_.size(), format_.head);
-      return row;
-    }
-    row.name = columns_.front();
-    if (format_.heads > 1) {
-      row.vcpus = std::llround(column(1, 1, kMaxCores, "a number of cores"));
-      row.memory.count = std::llround(column(3, 1, kMaxMebibytes, "RAM in MB") * kKibPerMib);
-    }
-    for (std::size_t i = format_.heads; i < columns_.size(); ++i)
-      row.per_mille.push_back(per_mille(column(i, 0, format_.max, format_.value), row.memory));
-    return row;
+  FixedReader(const FixedFormat& format, Trace& into) : format_(format), trace_(into) {
+    trace_.unit = LoadUnit::percent;
   }
 
-  std::string wrong;
+  Problem add(const CsvRecord& record) {
+    if (record.cells.size() <= format_.heads || record.cells.front().empty())
+      return fmt::format("has {} columns; expected {} and then values, with commas between them",
+                         record.cells.size(), format_.head);
+    if (trace_.rows.empty() && title_of(record.cells.front()) == Title::vm) return std::nullopt;
+    TraceRow& row = trace_.rows.emplace_back(std::string{record.cells.front()});
+    if (format_.heads > 1) read_size(record, row);
+    for (std::size_t column = format_.heads; column < record.cells.size(); ++column)
+      row.values.push_back(percent(number(record, column, 0, format_.max, format_.value), row));
+    if (problem_) return problem_;
+    if (row.values.size() != trace_.length())
+      return fmt::format("has {} values; expected {} as in line 1", row.values.size(),
+                         trace_.length());
+    return beyond_limits(trace_, trace_.rows.size() * trace_.length());
+  }
 
  private:
-  std::int16_t per_mille(double value, actors::Kib memory) const {
-    if (format_.scale > 0)
-      return static_cast<std::int16_t>(std::lround(value * static_cast<double>(format_.scale)));
-    const std::int64_t used =
-        std::min<std::int64_t>(std::llround(value * kKibPerMib), memory.count);
-    return static_cast<std::int16_t>(used * 1'000 / std::max<std::int64_t>(memory.count, 1));
+  static constexpr std::int64_t kKibPerMib = 1'024;
+
+  void read_size(const CsvRecord& record, TraceRow& row) {
+    constexpr std::int64_t kMaxVcpus = 10'000, kMaxMebibytes = 1'000'000'000;
+    row.vcpus = std::llround(number(record, 1, 1, kMaxVcpus, "a number of cores"));
+    row.memory.count = std::llround(number(record, 3, 1, kMaxMebibytes, "RAM in MB") * kKibPerMib);
   }
 
-  double column(std::size_t place, std::int64_t min, std::int64_t max, std::string_view expected) {
-    const std::string_view text = columns_[place];
-    double value = 0;
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-    const bool is_number = error == std::errc{} && end == text.data() + text.size();
-    if (is_number && value >= static_cast<double>(min) && value <= static_cast<double>(max))
-      return value;
-    if (wrong.empty())
-      wrong = fmt::format("column {} is '{}'; expected {}", place + 1, text.substr(0, kShown),
-                          expected);
+  float percent(double value, const TraceRow& row) const {
+    if (format_.to_percent > 0) return static_cast<float>(value * format_.to_percent);
+    const std::int64_t used =
+        std::min<std::int64_t>(std::llround(value * kKibPerMib), row.memory.count);
+    const std::int64_t per_mille = used * 1'000 / std::max<std::int64_t>(row.memory.count, 1);
+    return static_cast<float>(per_mille) / 10;
+  }
+
+  // Remembers the first wrong cell. In "4,096" MB, the comma would be no decimal one.
+  double number(const CsvRecord& record, std::size_t column, std::int64_t min, std::int64_t max,
+                std::string_view expected) {
+    const std::string_view cell = record.cells[column];
+    const auto value = format_.heads == 1 ? load_number(cell) : plain_number(cell);
+    if (value >= static_cast<double>(min) && value <= static_cast<double>(max)) return *value;
+    if (!problem_) problem_ = wrong_cell(record, column, expected);
     return 0;
   }
 
-  const Format& format_;
-  const std::vector<std::string_view> columns_;
+  const FixedFormat& format_;
+  Trace& trace_;
+  Problem problem_;
 };
 
-std::string ragged(std::size_t values, std::size_t expected) {
-  return fmt::format("has {} values; expected {} as in line 1", values, expected);
-}
+/// Reads a table that has a header or times. Values may be missing in it.
+class TableReader {
+ public:
+  TableReader(const TraceLayout& layout, Trace& into) : layout_(layout), trace_(into) {}
 
-constexpr std::size_t kMaxBytes = std::size_t{256} << 20;
-constexpr std::size_t kPiece = std::size_t{1} << 16;
-
-struct Close {
-  void operator()(gzFile file) const { gzclose(file); }
-};
-using File = std::unique_ptr<gzFile_s, Close>;
-
-Error malformed(const std::string& path, const std::string& what) {
-  return {Errc::malformed, path + ": " + what};
-}
-
-// gzread() also reads a file that is not packed. It does not fail for a file that is cut off.
-reactor::Result<std::string> unpack(const std::string& path, gzFile file) {
-  std::string out;
-  std::array<char, kPiece> piece{};
-  for (;;) {
-    const int got = gzread(file, piece.data(), piece.size());
-    if (got < 0) return malformed(path, "is a damaged gzip file");
-    out.append(piece.data(), static_cast<std::size_t>(got));
-    if (out.size() > kMaxBytes) return malformed(path, "is larger than 256 MiB unpacked");
-    if (static_cast<std::size_t>(got) < piece.size()) break;
+  Problem add(const CsvRecord& record) {
+    const bool is_first = columns_ == 0;
+    if (is_first) columns_ = record.cells.size();
+    if (record.cells.size() != columns_)
+      return fmt::format("has {} columns; expected {} as in the first line", record.cells.size(),
+                         columns_);
+    if (columns_ < 2) return "has 1 column; expected commas, semicolons or tabs between the cells";
+    if (is_first) begin(record);
+    if (is_first && !layout_.header.empty()) return problem_;
+    switch (layout_.lines) {
+      case Lines::for_each_vm: add_vm(record); break;
+      case Lines::for_each_time: add_time(record); break;
+      case Lines::for_each_value: add_value(record); break;
+    }
+    return problem_ ? problem_ : beyond_limits(trace_, values_);
   }
-  int code = Z_OK;
-  gzerror(file, &code);
-  if (code != Z_OK) return malformed(path, "is a gzip file that is cut off");
-  return out;
+
+  std::optional<CsvFault> finish() {
+    const auto is_unused = [](const TraceRow& row) {
+      return row.name.empty() &&
+             std::ranges::all_of(row.values, [](float v) { return std::isnan(v); });
+    };
+    if (layout_.lines == Lines::for_each_time) std::erase_if(trace_.rows, is_unused);
+    if (trace_.rows.empty()) return CsvFault{0, "has no load"};
+    if (layout_.times)
+      if (auto fault = put_into_steps(trace_, stamps_)) return fault;
+    merge_series(trace_);
+    fill_gaps(trace_);
+    return std::nullopt;
+  }
+
+ private:
+  using Lines = TraceLayout::Lines;
+
+  void begin(const CsvRecord& first) {
+    const bool has_header = !layout_.header.empty();
+    if (layout_.lines != Lines::for_each_value) stamps_.emplace_back();
+    for (std::size_t column = 1; column < columns_; ++column) {
+      if (layout_.lines == Lines::for_each_vm && !first.cells[column].empty())
+        add_stamp(first, column, stamps_.front());
+      if (layout_.lines == Lines::for_each_time)
+        trace_.rows.emplace_back(has_header ? vm_of_series(first.cells[column])
+                                            : std::to_string(column));
+    }
+    const bool has_one_title = has_header && layout_.lines == Lines::for_each_value;
+    if (has_one_title && layout_.header[layout_.load].contains('%'))
+      trace_.unit = LoadUnit::percent;
+  }
+
+  // A separator at the end of each line makes a last column without a time.
+  void add_vm(const CsvRecord& record) {
+    TraceRow& row = trace_.rows.emplace_back(vm_of_series(record.cells.front()));
+    for (std::size_t column = 1; column < columns_; ++column)
+      if (!layout_.header[column].empty()) add_load(record, column, row);
+    if (row.values.empty()) problem_ = "has no load below a time of the header";
+  }
+
+  void add_time(const CsvRecord& record) {
+    add_stamp(record, 0, stamps_.front());
+    for (std::size_t column = 1; column < columns_; ++column)
+      add_load(record, column, trace_.rows[column - 1]);
+  }
+
+  void add_value(const CsvRecord& record) {
+    auto place = places_.find(record.cells[layout_.name]);
+    if (place == places_.end()) {
+      place = places_.emplace(record.cells[layout_.name], trace_.rows.size()).first;
+      trace_.rows.emplace_back(vm_of_series(place->first));
+      stamps_.emplace_back();
+    }
+    add_stamp(record, layout_.time, stamps_[place->second]);
+    add_load(record, layout_.load, trace_.rows[place->second]);
+  }
+
+  // A time of day that is far before the last one belongs to the next day.
+  void add_stamp(const CsvRecord& record, std::size_t column, TimeStamps& stamps) {
+    constexpr Duration kDay = std::chrono::days{1};
+    if (!layout_.times || problem_) return;
+    auto time = layout_.times->read(record.cells[column]);
+    if (!time) {
+      problem_ = wrong_cell(record, column, "a time like the first one");
+      return;
+    }
+    if (!layout_.times->has_date() && !stamps.empty())
+      *time += (stamps.back().at - *time + kDay / 2) / kDay * kDay;
+    stamps.push_back({*time, record.line});
+  }
+
+  void add_load(const CsvRecord& record, std::size_t column, TraceRow& row) {
+    constexpr double kMax = 1e9;
+    const std::string_view cell = record.cells[column];
+    const auto value = load_number(cell);
+    const bool is_load = value >= 0 && value <= kMax;
+    if (!is_load && !is_missing(cell) && !problem_)
+      problem_ = wrong_cell(record, column, "a load: a number from 0, or an empty cell");
+    row.values.push_back(is_load ? static_cast<float>(*value) : std::nanf(""));
+    if (row.values.back() > row.peak.value) row.peak = {row.values.back(), record.line};
+    if (cell.ends_with('%')) trace_.unit = LoadUnit::percent;
+    ++values_;
+  }
+
+  const TraceLayout& layout_;
+  Trace& trace_;
+  std::size_t columns_ = 0, values_ = 0;
+  std::vector<TimeStamps> stamps_;
+  std::map<std::string, std::size_t, std::less<>> places_;  ///< of the rows, by their cells
+  Problem problem_;
+};
+
+std::optional<CsvFault> read_into(Trace& trace, std::string_view text, TraceFormat format) {
+  TraceLayout layout;
+  if (format == TraceFormat::planetlab) {
+    auto found = layout_of(text);
+    if (const auto* fault = std::get_if<CsvFault>(&found)) return *fault;
+    layout = std::get<TraceLayout>(std::move(found));
+  }
+  if (layout.lines == TraceLayout::Lines::for_each_vm && layout.header.empty()) {
+    FixedReader reader{fixed_format(format), trace};
+    const auto fault = read_csv(text, kAllRecords, std::bind_front(&FixedReader::add, &reader));
+    return fault || !trace.rows.empty() ? fault : CsvFault{0, "has no line"};
+  }
+  TableReader reader{layout, trace};
+  const auto fault = read_csv(text, kAllRecords, std::bind_front(&TableReader::add, &reader));
+  return fault ? fault : reader.finish();
+}
+
+reactor::Error error_of(const std::string& file, const CsvFault& fault) {
+  const std::string line = fault.line > 0 ? fmt::format(":{}", fault.line) : "";
+  return {reactor::Errc::malformed, fmt::format("{}{}: {}", file, line, fault.what)};
+}
+
+/// The value that means all vCPUs of a VM.
+double full_value(LoadUnit unit, std::int64_t vcpus) {
+  switch (unit) {
+    case LoadUnit::automatic:
+    case LoadUnit::percent: return 100;
+    case LoadUnit::share: return 1;
+    case LoadUnit::core_percent: return 100 * static_cast<double>(vcpus);
+    case LoadUnit::cores: return static_cast<double>(vcpus);
+  }
+  return 100;
+}
+
+// Exporters also count QEMU's own threads, so a small VM can use much more than its vCPUs.
+bool is_too_high(const TraceRow& row, LoadUnit unit, std::int64_t vcpus) {
+  constexpr double kCoresOfQemu = 1;
+  const double share = row.peak.value / full_value(unit, vcpus);
+  return (share - 1) * static_cast<double>(vcpus) > kCoresOfQemu;
 }
 
 }  // namespace
 
-reactor::Result<Trace> read_trace(const std::string& text, TraceFormat format,
+reactor::Result<Trace> read_trace(std::string_view text, TraceFormat format,
                                   const std::string& file) {
-  constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
-  constexpr const char* kOneForEachVm = "expected one line for each VM, with its name first";
-  if (static_cast<std::size_t>(std::ranges::count(text, '\n')) > kMaxLines)
-    return malformed(file, "has more than 1 000 000 lines");
-  const std::size_t begin = text.starts_with(kByteOrderMark) ? kByteOrderMark.size() : 0;
-  std::size_t number = 0;
-  const auto fault = [&](const std::string& why) {
-    return Error{Errc::malformed, fmt::format("{}:{}: {}", file, number, why)};
-  };
-  Trace out;
-  for (const std::string_view line : split(std::string_view{text}.substr(begin), '\n')) {
-    ++number;
-    if (line.find_first_not_of(',') == line.npos) continue;
-    if (static_cast<std::size_t>(std::ranges::count(line, ',')) > kMaxColumns)
-      return fault("has more than 10 000 000 values");
-    LineReader reader{format_of(format), line};
-    const TraceRow& row = out.emplace_back(reader.read());
-    if (out.size() == 1 && is_title_of_names(row.name))
-      return fault(fmt::format("'{}' begins a header; {}, and no header", row.name, kOneForEachVm));
-    if (is_time(row.name) || (out.size() == 3 && are_timestamps(out)))
-      return fault(fmt::format("'{}' is a time; {}, so swap rows and columns",
-                               row.name.substr(0, kShown), kOneForEachVm));
-    if (!reader.wrong.empty()) return fault(reader.wrong);
-    if (row.per_mille.size() != out.front().per_mille.size())
-      return fault(ragged(row.per_mille.size(), out.front().per_mille.size()));
-  }
-  if (out.empty()) return Error{Errc::malformed, file + ": has no line"};
+  Trace out{file};
+  if (const auto fault = read_into(out, text, format)) return error_of(file, *fault);
   return out;
 }
 
-reactor::Result<std::string> read_packed(const std::string& path) {
-  const File file{gzopen(path.c_str(), "rb")};
-  if (!file) return Error{Errc::unreachable, path + ": cannot be opened: " + std::strerror(errno)};
-  auto text = unpack(path, file.get());
-  if (text.ok() && text.value().empty()) return malformed(path, "is empty");
-  return text;
+reactor::Result<LoadUnit> unit_of(const Trace& trace, LoadUnit given,
+                                  const std::function<std::int64_t(const TraceRow&)>& vcpus_of,
+                                  std::string_view option) {
+  const auto too_high_for = [&](LoadUnit unit) {
+    return std::ranges::find_if(trace.rows, [&](const TraceRow& row) {
+      return vcpus_of(row) > 0 && is_too_high(row, unit, vcpus_of(row));
+    });
+  };
+  const std::string advice = fmt::format(
+      "give {} as percent (100 is the whole VM), share (1 is the whole VM), cores, or core_percent "
+      "(100 is one core)",
+      option);
+  const LoadUnit unit = given != LoadUnit::automatic ? given : trace.unit;
+  if (unit == LoadUnit::automatic && too_high_for(LoadUnit::cores) == trace.rows.end())
+    return error_of(trace.file,
+                    {0, "its loads are so low that they may be percent or cores; " + advice});
+  const LoadUnit chosen = unit == LoadUnit::automatic ? LoadUnit::percent : unit;
+  const auto row = too_high_for(chosen);
+  if (row == trace.rows.end()) return chosen;
+  return error_of(trace.file,
+                  {row->peak.line,
+                   fmt::format("the load {} of '{}' is more than its {} vCPUs can use, if the unit "
+                               "is {}; {}",
+                               row->peak.value, row->name.substr(0, kShown), vcpus_of(*row),
+                               actors::name_of(chosen), advice)});
+}
+
+std::vector<std::int16_t> per_mille_of(const TraceRow& row, LoadUnit unit, std::int64_t vcpus) {
+  const double factor = 1'000 / full_value(unit, vcpus);
+  std::vector<std::int16_t> out(row.values.size());
+  std::ranges::transform(row.values, out.begin(), [&](float value) {
+    return static_cast<std::int16_t>(std::lround(std::min<double>(value * factor, INT16_MAX)));
+  });
+  return out;
 }
 
 }  // namespace drivers::sim

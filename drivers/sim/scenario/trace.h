@@ -1,7 +1,7 @@
-// Reads recorded loads of real VMs. Each line is one VM, with values at equal intervals.
-// tests/scenarios/README.md explains the formats and where to get real traces.
+// Reads recorded loads of VMs from a CSV file. docs/loads.md explains the forms that it may have.
 #pragma once
 
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -11,7 +11,7 @@
 namespace drivers::sim {
 
 enum class TraceFormat {
-  planetlab,   ///< name,v0,v1,...: percent of the VM's CPU
+  planetlab,   ///< name,v0,v1,..., or any table with names and times: see TraceLayout
   bitbrains,   ///< name,cores,MHz,RAM_MB,v0,v1,...: tenths of a percent of all its cores
   memory_pct,  ///< the same columns, with percent of its memory
   memory_mb    ///< the same, with MB
@@ -21,22 +21,59 @@ constexpr auto names(TraceFormat) {
   return std::array{"planetlab"sv, "bitbrains"sv, "memory_pct"sv, "memory_mb"sv};
 }
 
-struct TraceRow {
-  std::string name;
-  std::int64_t vcpus = 0;  ///< 0: the format does not say
-  actors::Kib memory;      ///< 0: the format does not say
-  std::vector<std::int16_t> per_mille;
+/// What the values of a trace mean.
+enum class LoadUnit {
+  automatic,     ///< see unit_of()
+  percent,       ///< 100 is all vCPUs of the VM
+  share,         ///< 1 is all its vCPUs
+  core_percent,  ///< 100 is one core
+  cores          ///< 1 is one core
 };
-using Trace = std::vector<TraceRow>;  ///< at least one row; all rows have the same number of values
+constexpr auto names(LoadUnit) {
+  using namespace std::string_view_literals;
+  return std::array{"auto"sv, "percent"sv, "share"sv, "core_percent"sv, "cores"sv};
+}
+
+struct TraceRow {
+  /// The highest value that the file may have wrong, and where it is.
+  struct Peak {
+    float value = 0;
+    std::size_t line = 0;
+    friend auto operator<=>(const Peak&, const Peak&) = default;
+  };
+  std::string name{};
+  std::int64_t vcpus = 0;  ///< 0: the format does not say
+  actors::Kib memory{};    ///< 0: the format does not say
+  std::vector<float> values{};
+  Peak peak{};
+};
+
+struct Trace {
+  std::string file{};                   ///< its name in errors
+  std::vector<TraceRow> rows{};         ///< at least one; all have the same number of values
+  std::optional<Duration> every{};      ///< none: the file has no times
+  LoadUnit unit = LoadUnit::automatic;  ///< as far as the file says it
+
+  std::size_t length() const { return rows.front().values.size(); }
+};
 
 /// Parses the text of a trace. `file` is its name in errors. Errors: malformed, with file, line,
 /// value and what was expected.
-reactor::Result<Trace> read_trace(const std::string& text, TraceFormat format,
+reactor::Result<Trace> read_trace(std::string_view text, TraceFormat format,
                                   const std::string& file);
 
-/// Returns the text of a plain file or a gzip file. Errors: unreachable (it cannot be opened),
-/// malformed (it is empty, cut off or damaged, or has more than 256 MiB). `detail` begins with the
-/// path.
-reactor::Result<std::string> read_packed(const std::string& path);
+/// Reads a plain file or a gzip file. Errors: unreachable (it cannot be opened), malformed (also if
+/// it is empty, cut off or damaged, or has more than 256 MiB). `detail` begins with the path.
+reactor::Result<Trace> load_trace(const std::string& path, TraceFormat format);
+
+/// Returns the unit of the trace: the `given` one, else that of the file, else percent if some
+/// value is too large to mean cores. `vcpus_of` gives 0 for a row that is not used. `option` tells
+/// people where to give the unit. Errors: malformed (the unit is unclear, or a value is too large).
+reactor::Result<LoadUnit> unit_of(const Trace& trace, LoadUnit given,
+                                  const std::function<std::int64_t(const TraceRow&)>& vcpus_of,
+                                  std::string_view option);
+
+/// The row's values in thousandths of the VM. `unit` comes from unit_of().
+std::vector<std::int16_t> per_mille_of(const TraceRow& row, LoadUnit unit, std::int64_t vcpus);
 
 }  // namespace drivers::sim
