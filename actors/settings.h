@@ -241,6 +241,9 @@ struct Settings {
   std::int64_t pack_overload_now_pct = 95, pack_overload_average_pct = 80;
   /// CPU time that a VM lacks costs this many times the energy that it would have used.
   std::int64_t pack_performance = 25;
+  /// `pack` gives a drain more time to pay the longer its host has been quiet, and adds this time
+  /// to that. conf.yaml has no key for this: `nemuri plan` uses it to see tomorrow's result now.
+  Duration assumed_quiet{};
   std::int64_t overload_threshold_pct = 90;
   std::int64_t min_relief_pct = 10;
   std::int64_t max_outgoing = 1;
@@ -277,7 +280,7 @@ struct Settings {
     archive("pool", self.pool)("policy", self.policy)("window_ms", self.window);
     archive("pack_overload_now_pct", self.pack_overload_now_pct);
     archive("pack_overload_average_pct", self.pack_overload_average_pct);
-    archive("pack_performance", self.pack_performance);
+    archive("pack_performance", self.pack_performance)("assumed_quiet_ms", self.assumed_quiet);
     archive("overload_threshold_pct", self.overload_threshold_pct);
     archive("min_relief_pct", self.min_relief_pct)("max_outgoing", self.max_outgoing);
     archive("vms_per_server_node", self.vms_per_server_node)("hold_default_ms", self.hold_default);

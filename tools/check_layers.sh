@@ -63,6 +63,8 @@ for program in base agent sim daemon cli dev; do
 done
 forbid tools/sim/experiments '#include "(drivers|tools)/' 'experiments know models, and nobody who asks for them' \
   '"(drivers/sim|tools/sim/experiments)/'
+forbid tools/sim/plan '#include "(drivers|tools)/' 'a plan comes from a picture, not from real hosts' \
+  '"(drivers/sim|tools/sim/(experiments|plan))/'
 forbid tools/sim/planners '#include "(drivers|tools)/' 'planners see what a policy sees, and no models' '"(tools/sim/planners|drivers/os)/'
 forbid . '#include <(CLI|spdlog)/' 'slow to compile: use tools/cli/command_line or drivers/os/log.h' \
   '^./(tools/(agent|cli)/command_line/|drivers/os/log.cpp|tests/|build)'

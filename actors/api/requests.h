@@ -62,6 +62,23 @@ struct GetProgress {
   static void fields(auto& archive, auto& self) { archive("operation", self.operation); }
 };
 
+/// All that the controller knows.
+struct State {
+  static constexpr auto kKind = "state"sv;
+  reactor::Instant t{};    ///< on the controller's own clock
+  std::string snapshot{};  ///< as in the journal; its content may change with each release
+  static void fields(auto& archive, auto& self) {
+    archive("t_ms", self.t)("snapshot", self.snapshot);
+  }
+};
+
+/// Asks for the controller's state, from which `nemuri plan` makes its picture. Changes nothing.
+struct GetState {
+  static constexpr auto kKind = "state"sv;
+  using Answer = State;
+  static void fields(auto&, auto&) {}
+};
+
 /// Chooses the host for a new VM. Changes nothing.
 struct Place : Command {
   static constexpr auto kKind = "place"sv;
@@ -147,9 +164,10 @@ struct Maintenance : Command {
   std::vector<HostId> hosts{};
   bool on = true;                  ///< the default is true; false: end it
   std::optional<Duration> time{};  ///< none: until it is ended
+  std::optional<bool> dry_run{};   ///< true: only say where the VMs would go
   static void fields(auto& archive, auto& self) {
     Command::fields(archive, self);
-    archive("hosts", self.hosts)("on", self.on)("time_ms", self.time);
+    archive("hosts", self.hosts)("on", self.on)("time_ms", self.time)("dry_run", self.dry_run);
   }
 };
 
@@ -159,14 +177,15 @@ struct Reboot : Command {
   static constexpr auto kKind = "reboot"sv;
   static constexpr std::optional kIfNotLeading{reactor::Errc::busy};
   RebootAction action{};
-  std::vector<HostId> hosts{};  ///< for `begin`; empty: all. For a result: its host
-  std::string client{};         ///< any unique name
-  bool has_command = false;     ///< for `begin` and `resume`
-  std::string why{};            ///< for `failed`
+  std::vector<HostId> hosts{};    ///< for `begin`; empty: all. For a result: its host
+  std::string client{};           ///< any unique name
+  bool has_command = false;       ///< for `begin` and `resume`
+  std::string why{};              ///< for `failed`
+  std::optional<bool> dry_run{};  ///< for `begin`; true: only say what would happen
   static void fields(auto& archive, auto& self) {
     Command::fields(archive, self);
     archive("action", self.action)("hosts", self.hosts)("client", self.client);
-    archive("has_command", self.has_command)("why", self.why);
+    archive("has_command", self.has_command)("why", self.why)("dry_run", self.dry_run);
   }
 };
 
@@ -223,7 +242,8 @@ struct Inhibit : Command {
 
 /// The requests that only read. Both sockets take them.
 using Queries = std::tuple<GetStatus, GetControllers, GetMeters, Explain, GetReboot>;
-using Commands = std::tuple<GetProgress, Place, Create, Start, Stop, Migrate, CancelMigration,
-                            Recover, Repair, Maintenance, Reboot, Sleep, Wake, TestWake, Inhibit>;
+using Commands =
+    std::tuple<GetProgress, GetState, Place, Create, Start, Stop, Migrate, CancelMigration, Recover,
+               Repair, Maintenance, Reboot, Sleep, Wake, TestWake, Inhibit>;
 
 }  // namespace actors::api

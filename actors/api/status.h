@@ -79,8 +79,9 @@ inline constexpr Mcores kNotableCpuWait{50};
 
 /// Only a host that is awake reports its use, and that of its VMs.
 struct Usage {
-  std::optional<Mcores> cpu{};  ///< average over the window
-  Mcores cpu_wait{};            ///< CPU that VMs had to wait for
+  std::optional<Mcores>
+      cpu{};  ///< average over the window; for a host whose window has just begun, the last sample
+  Mcores cpu_wait{};  ///< CPU that VMs had to wait for
   std::optional<ports::Io> io{};
   static void fields(auto& archive, auto& self) {
     archive("cpu_mcores", self.cpu)("cpu_wait_mcores", self.cpu_wait)("io_bytes_per_s", self.io);
@@ -109,6 +110,10 @@ struct HostStatus : Usage {
   std::optional<Wait> waits{};
   bool schedulable = true;  ///< false: the manager of the VMs puts none there now
   HostAdmission admission{};
+  std::optional<std::string> agent_version{};
+  std::optional<std::string>
+      libvirt_version{};  ///< none: it has not been awake since the controller's start
+  std::optional<std::string> qemu_version{};
   static void fields(auto& archive, auto& self) {
     Usage::fields(archive, self);
     archive("name", self.name)("role", self.role)("state", self.state)("for_ms", self.age);
@@ -118,7 +123,8 @@ struct HostStatus : Usage {
     archive("memory_given_kib", self.memory_given)("memory_needed_kib", self.memory_needed);
     archive("maintenance", self.maintenance)("uri", self.uri)("libvirt", self.libvirt);
     archive("power", self.power)("waits", self.waits)("schedulable", self.schedulable);
-    archive("admission", self.admission);
+    archive("admission", self.admission)("agent_version", self.agent_version);
+    archive("libvirt_version", self.libvirt_version)("qemu_version", self.qemu_version);
   }
 };
 

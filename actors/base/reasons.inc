@@ -525,6 +525,7 @@ ROW(migrates_long,
 ROW(trouble_over, "{detail}"),
 ROW(alert_expired, "no more alerts about this (alert.lost_for), after {0n message}"),
 ROW(host_removed, "removed from conf.yaml"),
+ROW(left_with_host, "stays on {about}, which has left the pool; nemuri no longer watches it"),
 ROW(removed_in_use,
     "removed from conf.yaml, but still has {0n VM}, running or shut off; nemuri will forget "
     "them, and `nemuri start` could then start an old copy on another host; move them away, or "

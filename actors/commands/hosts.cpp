@@ -2,7 +2,7 @@
 #include <fmt/ranges.h>
 
 #include "actors/base/text.h"
-#include "actors/commands/commands.h"
+#include "actors/commands/departures.h"
 #include "actors/pool/blockers.h"
 #include "actors/pool/start_checks.h"
 #include "actors/pool/vm_lookup.h"
@@ -88,6 +88,35 @@ struct UntilEmpty {
   }
 };
 
+// The answer comes first, and then a line for each VM.
+Accepted rehearse_maintenance(const Context& context, const std::vector<HostId>& hosts) {
+  ClusterView cluster{context.now, context.pool};
+  for (HostView& host : cluster.hosts())
+    host.usable &= !std::ranges::contains(hosts, host.host->name());
+  Accepted out;
+  std::vector<std::string>& lines = out.answer.messages;
+  for (const HostId& id : std::set(hosts.begin(), hosts.end())) {
+    const Departures found = departures_from(context, cluster, context.pool.hosts.at(id));
+    const bool empties = found.staying.empty();
+    lines.push_back(fmt::format("{} {} be emptied: {}", id.text, empties ? "can" : "cannot",
+                                summary_of(found)));
+    for (const std::string& vm : found.staying)
+      lines.push_back("  stays: " + vm);
+    for (const std::string& move : found.moves)
+      lines.push_back("  " + move);
+    if (const auto off = std::ranges::count(inactive_vms(context.pool), id, &InactiveVm::host);
+        off > 0)
+      lines.push_back(fmt::format(
+          "  VMs that are shut off: {}; each moves if another host has its disks", off));
+    if (!empties) out.answer.error = "some VMs cannot leave; `nemuri explain VM` has the details";
+  }
+  if (context.pool.settings.dry_run)
+    lines.emplace_back(
+        "The pool is in a dry run, so no VM moves before `nemuri pool dry-run off`.");
+  lines.emplace_back("Nothing was changed.");
+  return out;
+}
+
 Result<bool> all_sleep(const std::vector<HostId>& hosts, const Context& context,
                        api::Progress& out) {
   if (auto unknown = unknown_host(context.pool, hosts)) return *std::move(unknown);
@@ -167,6 +196,9 @@ std::optional<reactor::Error> unknown_host(const Pool& pool, const std::vector<H
 // All hosts begin in one turn, so that no VM moves from one of them to the next.
 Decision accept(const Context& context, const api::Maintenance& request) {
   if (auto unknown = unknown_host(context.pool, request.hosts)) return *std::move(unknown);
+  if (request.dry_run == true)
+    return request.on ? Decision{rehearse_maintenance(context, request.hosts)}
+                      : refusal("the end of a maintenance has no dry run");
   const auto until = end_of(context, request.time);
   Accepted out;
   for (const HostId& id : request.hosts) {

@@ -2,8 +2,7 @@
 #include <fmt/ranges.h>
 
 #include "actors/base/text.h"
-#include "actors/commands/commands.h"
-#include "actors/policy/cluster_view.h"
+#include "actors/commands/departures.h"
 #include "actors/pool/blockers.h"
 #include "actors/pool/inhibited.h"
 #include "actors/views/status.h"
@@ -37,42 +36,45 @@ std::vector<HostId> all_hosts(const Pool& pool, std::vector<std::string>& messag
   return out;
 }
 
-std::string why_vm_stays(const Context& context, ClusterView& cluster, const VmId& id) {
-  const VmActor& vm = context.pool.vms.at(id).actor;
-  if (vm.state() == VmState::unmanaged || vm.state() == VmState::stranded) {
-    const auto why = vm.waits(context.now);
-    return why ? to_text(*why) : std::string{name_of(vm.state())};
-  }
-  const Inhibitor* held = keeps_in_place(context.pool, id, Motive::evacuation);
-  if (held && held->is_deliberate()) return to_text(held->reason());
-  if (!vm.target().text.empty()) return {};
-  HostView* to = cluster.place(cluster.vm(id), Partners::follow);
-  if (!to) return "no other host has room for it, can run it, and has a QEMU that is as new";
-  cluster.move(cluster.vm(id), *to, Motive::evacuation, {});
-  return {};
-}
-
 // The operator's command may give the other hosts of this reboot a newer QEMU.
-void add_vms_that_stay(const Context& context, const input::RebootAsked& reboot, const Host& host,
-                       std::vector<std::string>& out) {
+Departures departures_in(const Context& context, const input::RebootAsked& reboot,
+                         const Host& host) {
   ClusterView cluster{context.now, context.pool};
   for (HostView& other : cluster.hosts()) {
     const bool may_upgrade =
         reboot.has_command && std::ranges::count(reboot.hosts, other.host->name()) > 0;
     other.usable &= other.host != &host && (may_upgrade || !has_older_qemu(*other.host, host));
   }
-  for (const VmId& vm : host.use.residents)
-    if (const std::string why = why_vm_stays(context, cluster, vm); !why.empty())
-      out.push_back(fmt::format("{} on {}: {}", vm_word(context.pool.name_of_vm(vm), vm),
-                                host.name().text, why));
+  return departures_from(context, cluster, host);
 }
 
-Decision begin_reboot(const Context& context, input::RebootAsked reboot) {
+// Each host counts with the VMs that it has now. Their targets depend on the earlier turns.
+Accepted rehearse_reboot(const Context& context, input::RebootAsked reboot,
+                         const std::vector<std::string>& skipped) {
+  std::ranges::stable_sort(reboot.hosts, {}, std::bind_front(reboot_rank, std::cref(context.pool)));
+  Accepted out{.answer = {.messages = {"The hosts can reboot, in this order:"}}};
+  std::vector<std::string>& lines = out.answer.messages;
+  for (const HostId& id : reboot.hosts) {
+    const Host& host = context.pool.hosts.at(id);
+    Departures found = departures_in(context, reboot, host);
+    found.wakes.clear();
+    const char* wakes = host.actor.state() == HostState::awake ? "" : "it would wake first; ";
+    lines.push_back(fmt::format("  {}: {}{}", id.text, wakes, summary_of(found)));
+  }
+  lines.append_range(skipped);
+  if (context.pool.settings.dry_run)
+    lines.emplace_back(
+        "The pool is in a dry run, so no host reboots before `nemuri pool dry-run off`.");
+  lines.emplace_back("Nothing was changed.");
+  return out;
+}
+
+Decision begin_reboot(const Context& context, input::RebootAsked reboot, bool only_rehearses) {
   const Pool& pool = context.pool;
   if (pool.reboot.current())
     return refusal("another reboot is at work: " + pool.reboot.activity() +
                    "; add --continue or --cancel");
-  if (pool.settings.dry_run)
+  if (pool.settings.dry_run && !only_rehearses)
     return refusal("this is a dry run; to end it, type nemuri pool dry-run off");
   if (!context.reconciler.synced())
     return reactor::Error{reactor::Errc::busy, "it still looks for the hosts"};
@@ -92,7 +94,7 @@ Decision begin_reboot(const Context& context, input::RebootAsked reboot) {
                      " is in maintenance, and would get VMs after its reboot; first type: nemuri "
                      "maintenance --end " +
                      id.text);
-    add_vms_that_stay(context, reboot, pool.hosts.at(id), staying);
+    staying.append_range(departures_in(context, reboot, pool.hosts.at(id)).staying);
     const Inhibitor* inhibitor = forbids_reboot(pool, pool.hosts.at(id));
     if (staying.empty() && inhibitor && inhibitor->is_deliberate())
       return refusal(fmt::format("nothing was done, because {} is {}; see nemuri status", id.text,
@@ -103,6 +105,7 @@ Decision begin_reboot(const Context& context, input::RebootAsked reboot) {
         fmt::format("nothing was done, because these VMs cannot leave; stop them, or leave their "
                     "hosts out:\n  {}",
                     fmt::join(staying, "\n  ")));
+  if (only_rehearses) return rehearse_reboot(context, std::move(reboot), out.answer.messages);
   out.inputs.emplace_back(std::move(reboot));
   return out;
 }
@@ -121,7 +124,9 @@ Decision accept(const Context& context, const api::Reboot& request) {
   const RebootPlan& plan = context.pool.reboot.plan();
   input::RebootAsked asked{request.action, request.hosts, request.client, request.has_command,
                            request.why};
-  if (request.action == RebootAction::begin) return begin_reboot(context, std::move(asked));
+  if (request.action == RebootAction::begin)
+    return begin_reboot(context, std::move(asked), request.dry_run == true);
+  if (request.dry_run == true) return refusal("only the beginning of a reboot has a dry run");
   if (plan.step == RebootStep::done) return refusal("no reboot is at work");
   Accepted out{{std::move(asked)}};
   const std::string& host = plan.left.front().text;

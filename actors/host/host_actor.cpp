@@ -159,9 +159,10 @@ Needed HostActor::needed(const HostContext& context, const Demand& demand) {
   if (in_maintenance())
     return {.reboot = demand.reboot && demand.vms == 0 && act && demand.may_sleep && connected()};
   const PowerSettings& power = context.settings.power;
+  const bool has_reserve =
+      power.reserve != 0 || power.failover_hosts != 0 || !context.settings.schedule.empty();
   const bool too_early =
-      (since() == context.now && (power.reserve != 0 || power.failover_hosts != 0)) ||
-      context.now < rejections_.awake_until(since());
+      (since() == context.now && has_reserve) || context.now < rejections_.awake_until(since());
   const bool free = act && connected() && !too_early && demand.may_sleep;
   if (demand.may_test && demand.vms == 0 && (free || (act && state() == asleep)) &&
       may_begin_test(context))

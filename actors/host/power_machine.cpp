@@ -49,8 +49,11 @@ constexpr std::array<std::pair<HostState, HostState>, 22> kHostTransitions{{
 }};
 
 std::string what_was_tried(const PowerProfile& profile, const Waking& waking) {
-  return std::to_string(waking.requests()) + " requests, the last by " +
-         wake_method_name(profile.wake_methods, waking.method());
+  const std::string method = wake_method_name(profile.wake_methods, waking.method());
+  if (waking.requests() == 1) return "nemuri sent 1 request, by " + method;
+  const char* which =
+      profile.wake_methods.size() > 1 ? " requests, the last by " : " requests, by ";
+  return "nemuri sent " + std::to_string(waking.requests()) + which + method;
 }
 
 // Most BMCs know only on and off, and report a host in S3 as off.

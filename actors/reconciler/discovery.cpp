@@ -75,6 +75,19 @@ void Discovery::forget_copies_if_dead(const HostId& id) {
     observe(*host, {.vm = vm});
 }
 
+void Discovery::forget_removed_in_dry_run() {
+  if (!pool_.settings.dry_run) return;
+  for (auto& [id, host] : pool_.hosts) {
+    if (host.position || host.use.moves > 0) continue;
+    for (const VmId& vm : std::set{host.copies->all}) {
+      if (pool_.inventory.observe(id, {.vm = vm}, true) != Observed::gone) continue;
+      pool_.inventory.end(vm, id);
+      vms_.tell(vm, Vanished{{left_with_host, {}, id.text}});
+    }
+    context_.touch_use(host);
+  }
+}
+
 void Discovery::observe(Host& host, const ports::DomainStatus& status) {
   const VmId& vm = status.vm;
   const HostId &here = host.name(), home = entry(vm).home;

@@ -28,6 +28,8 @@ class Discovery {
   void take(const input::StatusRead& event);
   void take(const input::ActDone& event);
   void forget_copies_if_dead(const HostId& id);
+  /// In a dry run, forgets the VMs of the hosts that have left the settings, because none can move.
+  void forget_removed_in_dry_run();
   /// Asks the host for its watched VMs when that is due. Call it for each host in the work queue.
   void poll(Host& host, bool tick);
   /// Follows, closes or drops the saved migrations that this controller does not follow.

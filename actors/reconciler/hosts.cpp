@@ -101,7 +101,7 @@ void Hosts::configure(const input::HostRecords& records) {
     tell(id, [&](HostActor& actor) { actor.configure(turn(), config); });
     host.actor.set_rejections(turn(), {}, host_tried_again);
     host.reserve = false;
-    if (!host.position && !host.copies->all.empty())
+    if (!host.position && !host.copies->all.empty() && !pool_.settings.dry_run)
       host.actor.report(turn(), {removed_in_use, {std::ssize(host.copies->all)}});
     if (!added) continue;
     host.admission = Admission{id};

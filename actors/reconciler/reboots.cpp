@@ -8,14 +8,14 @@ namespace {
 
 constexpr const char* kRebootInhibitor = "reboot";
 
+}  // namespace
+
 // The controller's own host ends the client, so it comes last.
 std::pair<bool, std::size_t> reboot_rank(const Pool& pool, const HostId& id) {
   const auto host = pool.hosts.find(id);
   if (host == pool.hosts.end()) return {};
   return {host->second.actor.runs_controller(), host->second.use.residents.size()};
 }
-
-}  // namespace
 
 void Reboots::tell(const auto& event) {
   RollingReboot& reboot = pool_.reboot;

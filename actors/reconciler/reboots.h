@@ -7,6 +7,9 @@
 
 namespace actors {
 
+/// Hosts with a lower rank reboot first.
+std::pair<bool, std::size_t> reboot_rank(const Pool& pool, const HostId& id);
+
 class Reboots {
  public:
   Reboots(TurnContext& context, const PoolGuard& guard, Inhibitions& inhibitions, Hosts& hosts)

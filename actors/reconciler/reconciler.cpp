@@ -52,6 +52,7 @@ void Reconciler::route(const input::NewSettings& input) {
   moves_.use_policy();
   context_.report_pool({.code = settings_read, .detail = input.difference});
   hosts_.configure(input.records);
+  discovery_.forget_removed_in_dry_run();
   inhibitions_.configure();
   cloud_.configure();
 }

@@ -47,11 +47,12 @@ class Explainer {
       say("memory", Reason{.code = ReasonCode::memory_budget,
                            .values = {budget.booked.count, budget.size.count},
                            .detail = to_text(budget.id)});
+    const std::map<VmId, Why> places = places_of_residents(host);
     for (const VmId& vm : host.use.residents) {
       if (waits_for_memory(pool_.vms.at(vm)))
         say(pool_.name_of_vm(vm),
             Reason{.code = ReasonCode::paused_for_memory, .about = host.name().text});
-      say(pool_.name_of_vm(vm), about_resident(vm));
+      say(pool_.name_of_vm(vm), places.at(vm));
     }
     for (const VmId& vm : host.watched())
       if (const Copy& part = pool_.inventory.at(vm).on(host.name()); part.alone_since)
@@ -193,12 +194,29 @@ class Explainer {
                    (vm.max_memory - vm.reclaimable).count}};
   }
 
-  Why about_resident(const VmId& vm) const {
+  // Each VM takes the room that it finds, the largest first. So the lines show whether all fit.
+  std::map<VmId, Why> places_of_residents(const Host& host) const {
+    ClusterView cluster{now_, pool_};
+    std::vector<VmId> vms = host.use.sorted;
+    std::ranges::stable_sort(vms, std::ranges::greater{},
+                             [&](const VmId& vm) { return pool_.memory_of(vm); });
+    std::map<VmId, Why> out;
+    for (const VmId& vm : vms)
+      out.emplace(vm, take_place(cluster, vm));
+    return out;
+  }
+
+  Why take_place(ClusterView& cluster, const VmId& vm) const {
     if (std::string why = why_out_of_reach(now_, pool_, pool_.vms.at(vm)); !why.empty()) return why;
     if (auto why = why_stays({now_, pool_, vm, Motive::drain})) return *std::move(why);
-    if (const HostView* to = cluster_.place(cluster_.vm(vm), Partners::follow))
-      return (to->is_in_use() ? "has a place on " : "has a place only on an empty host: ") +
+    if (HostView* to = cluster.place(cluster.vm(vm), Partners::follow)) {
+      const bool is_in_use = cluster_.find(*to->host)->is_in_use();
+      cluster.move(cluster.vm(vm), *to, Motive::drain, {});
+      return (is_in_use ? "has a place on " : "has a place only on an empty host: ") +
              to->host->name().text;
+    }
+    if (cluster_.place(cluster_.vm(vm), Partners::follow))
+      return "has no place left, when the other VMs of this host have taken theirs";
     return "has no place on another host; for details: nemuri explain " +
            vm_word(pool_.name_of_vm(vm), vm);
   }

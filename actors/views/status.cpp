@@ -94,15 +94,30 @@ std::optional<Wait> host_waits(Instant now, const Pool& pool, const Host& host) 
   return std::nullopt;
 }
 
+// The window begins anew whenever a VM leaves, so an overloaded host seldom has an average.
+std::optional<Mcores> shown_load(Instant now, const Pool& pool, const Host& host) {
+  if (const auto average = host.load.average(pool.settings)) return average;
+  return pool.agent_reports(now, host) ? std::optional{host.load.latest()} : std::nullopt;
+}
+
+void add_versions(const Host& host, api::HostStatus& out) {
+  if (host.info()) out.agent_version = host.info()->version;
+  const auto& capabilities = host.capabilities.last();
+  if (!capabilities) return;
+  out.libvirt_version = preflight::version_text(capabilities->libvirt_version);
+  out.qemu_version = preflight::version_text(capabilities->qemu_version);
+}
+
 api::HostStatus host_status(Instant now, const Pool& pool, const Host& host) {
   api::HostStatus out{
-      usage_on(host, host.load.average(pool.settings), host.load.cpu_wait(), host.load.io()),
+      usage_on(host, shown_load(now, pool, host), host.load.cpu_wait(), host.load.io()),
       host.name()};
   if (pool.settings.policy == "paper2011") out.role = host.actor.config().role;
   out.state = host.actor.state();
   out.age = now - host.actor.since();
   out.capacity = pool.capacity(host);
-  if (const auto pct = pool.load_pct(host); pct && out.cpu) out.load_pct = bounded(*pct);
+  if (out.cpu && out.capacity > Mcores{})
+    out.load_pct = bounded(out.cpu->count * 100 / out.capacity.count);
   if (host.actor.info()) out.memory = host.actor.info()->memory;
   out.allocated = bounded(host.use.memory);
   out.memory_used = bounded(pool.memory_of(host));
@@ -120,6 +135,7 @@ api::HostStatus host_status(Instant now, const Pool& pool, const Host& host) {
   const Load promised = host.admission.promised();
   out.admission = {host.admission.tickets_out(), host.terms.admission.tickets,
                    host.admission.waiting(), bounded(promised.cpu), bounded(promised.memory)};
+  add_versions(host, out);
   return out;
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <functional>
 #include <string_view>
 
 #include "actors/base/text.h"
@@ -45,6 +46,17 @@ TextFault bad_name(const std::string& text) {
   if (text.size() <= kMaxNameBytes && std::ranges::all_of(text, plain)) return {};
   return "'" + text.substr(0, kMaxNameBytes) +
          "' is not a valid name; allowed: up to 64 of the characters a-z A-Z 0-9 . _ -";
+}
+
+std::string unique_name(std::string text, std::set<std::string>& taken) {
+  constexpr std::size_t kNumberBytes = 8;
+  if (text.empty()) text = "unnamed";
+  text.resize(std::min(text.size(), kMaxNameBytes));
+  std::ranges::replace_if(text, std::not_fn(plain), '_');
+  std::string out = text;
+  for (int number = 2; !taken.insert(out).second; ++number)
+    out = text.substr(0, kMaxNameBytes - kNumberBytes) + '-' + std::to_string(number);
+  return out;
 }
 
 TextFault bad_group(const std::string& text) {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -16,6 +17,8 @@ bool is_port(std::string_view text);
 
 /// Checks the name of a host, pool or Redis user. Names appear in Redis keys and in messages.
 TextFault bad_name(const std::string& text);
+/// Turns a text into a valid name that `taken` lacks, and adds it there.
+std::string unique_name(std::string text, std::set<std::string>& taken);
 TextFault bad_group(const std::string& text);             ///< accepts a Unix group name, or empty
 TextFault bad_path(const std::string& text);              ///< accepts an absolute path, or empty
 TextFault bad_absolute_path(const std::string& text);     ///< must leave room for a socket name

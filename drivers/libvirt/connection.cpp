@@ -111,7 +111,7 @@ Error failed(Errc code, std::string_view tried, const Fault& fault, std::string_
                             actors::in_quotes(fault.text), fault.code, what_to_do)};
 }
 
-Conn::Conn(const Conn& other) : conn_(other.conn_) {
+Conn::Conn(const Conn& other) : conn_(other.conn_), is_read_only_(other.is_read_only_) {
   if (conn_ != nullptr) virConnectRef(conn_);
 }
 
@@ -132,6 +132,15 @@ Result<Conn> connect(const std::string& uri, Owner owner) {
   if (conn.get() == nullptr) return error();
   if (!keep_alive(conn.get())) return error();
   return conn;
+}
+
+Result<Conn> connect_read_only(const std::string& uri, Owner owner) {
+  virSetErrorFunc(nullptr, be_quiet);
+  const OwnSockets own{owner, uri};
+  if (!own.allowed()) return Error{Errc::unreachable, "nemuri ends"};
+  Conn conn{virConnectOpenReadOnly(without_prompts(uri).c_str()), true};
+  if (conn.get() != nullptr && keep_alive(conn.get())) return conn;
+  return Error{Errc::unreachable, last_fault().text};
 }
 
 bool HostConnection::listen_to(int event_id, virConnectDomainEventGenericCallback call,

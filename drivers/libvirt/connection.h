@@ -38,22 +38,30 @@ class Conn {
  public:
   Conn() = default;
   /// Takes over the reference from virConnectOpen().
-  explicit Conn(virConnectPtr taken) : conn_(taken) {}
+  explicit Conn(virConnectPtr taken, bool is_read_only = false)
+      : conn_(taken), is_read_only_(is_read_only) {}
   Conn(const Conn& other);
-  Conn(Conn&& other) noexcept : conn_(std::exchange(other.conn_, nullptr)) {}
+  Conn(Conn&& other) noexcept
+      : conn_(std::exchange(other.conn_, nullptr)), is_read_only_(other.is_read_only_) {}
   Conn& operator=(Conn other) noexcept {
     std::swap(conn_, other.conn_);
+    is_read_only_ = other.is_read_only_;
     return *this;
   }
   ~Conn();
   virConnectPtr get() const { return conn_; }
+  bool is_read_only() const { return is_read_only_; }
 
  private:
   virConnectPtr conn_ = nullptr;
+  bool is_read_only_ = false;
 };
 
 /// Connects to `uri` with keepalives. The sockets belong to `owner`. Errors: unreachable.
 reactor::Result<Conn> connect(const std::string& uri, Owner owner);
+/// The same for a connection on which libvirt refuses every change. An error has only libvirt's
+/// text.
+reactor::Result<Conn> connect_read_only(const std::string& uri, Owner owner);
 
 struct LifecycleEvent {
   actors::VmId vm;

@@ -15,10 +15,11 @@ namespace {
 
 // Compares a guest's CPU model with the CPUs that QEMU offers on this host. A host's CPU
 // (`of_host`) is compared with the physical CPU instead. It has features that QEMU never offers, so
-// the first comparison would always fail.
+// the first comparison would always fail. A read-only connection allows only the second one.
 int compared(const Conn& conn, const GuestCpu& cpu) {
   constexpr unsigned kSayWhy = VIR_CONNECT_COMPARE_CPU_FAIL_INCOMPATIBLE;
-  if (cpu.of_host) return virConnectCompareCPU(conn.get(), cpu.xml.c_str(), kSayWhy);
+  if (cpu.of_host || conn.is_read_only())
+    return virConnectCompareCPU(conn.get(), cpu.xml.c_str(), kSayWhy);
   return virConnectCompareHypervisorCPU(conn.get(), nullptr, cpu.arch.c_str(), nullptr,
                                         cpu.virt.c_str(), cpu.xml.c_str(), kSayWhy);
 }

@@ -74,6 +74,11 @@ struct HostModel {
   actors::Kib huge_pages() const { return layout ? layout->huge_pages() : actors::Kib{}; }
 };
 
+/// In milliwatts.
+inline std::int64_t power_asleep(const HostModel& host) {
+  return host.s3 ? host.power.asleep : host.power.off;
+}
+
 struct LoadStep {
   Duration at{};
   Ucores cpu = 0;  ///< CPU that the VM wants from `at` on
@@ -315,7 +320,7 @@ struct Override {
 std::variant<Scenario, config::Faults> read_scenario(std::string_view text,
                                                      const std::vector<Override>& overrides = {},
                                                      const std::string& folder = {});
-/// The keys are those of conf.yaml.
+/// The keys are those of conf.yaml. `rules` adds to the scenario's rules.
 std::variant<Scenario, config::Faults> with_settings(Scenario scenario,
                                                      const std::vector<Override>& settings);
 /// An error in an override has no line number. The error names the override instead.

@@ -76,11 +76,6 @@ struct Host {
   Kib swap_written{};
 };
 
-/// In milliwatts.
-inline std::int64_t power_asleep(const HostModel& host) {
-  return host.s3 ? host.power.asleep : host.power.off;
-}
-
 /// Describes the VM's most recently ended domain.
 struct LeftBehind {
   std::optional<std::size_t> host;  ///< none: no domain has ended yet

@@ -6,7 +6,7 @@ set(EMBED ${CMAKE_CURRENT_LIST_DIR})
 function(embed_page target namespace function script)
   set(embedded ${CMAKE_CURRENT_BINARY_DIR}/${function}.cpp)
   get_filename_component(folder ${script} DIRECTORY)
-  file(GLOB parts CONFIGURE_DEPENDS ${folder}/* ${EMBED}/shared/*)
+  file(GLOB parts CONFIGURE_DEPENDS ${folder}/* ${EMBED}/shared/* ${EMBED}/report/style.css)
   add_custom_command(
     OUTPUT ${embedded}
     COMMAND ${CMAKE_COMMAND} -DMAIN=${script} -DESBUILD=${ESBUILD} -DDYGRAPHS=${DYGRAPHS}

@@ -10,6 +10,8 @@ namespace drivers::web {
 std::string_view live_page();
 /// The page of `nemuri report`, without its data.
 std::string_view report_page();
+/// The page of `nemuri plan --report`, without its data.
+std::string_view plan_page();
 
 /// Puts JSON into a page, in place of its mark. Escapes `<`, because only this character can end
 /// the <script> element that holds the JSON.

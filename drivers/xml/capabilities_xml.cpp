@@ -65,6 +65,37 @@ std::string cpu_of(const xml_node& cpu) {
   return out + "</cpu>";
 }
 
+std::string kind_of_cpu(const xml_node& cpu) {
+  const xml_node signature = cpu.child("signature");
+  if (!cpu.child("model")) return {};
+  return std::string{cpu.child_value("vendor")} + ' ' + cpu.child_value("model") + ' ' +
+         attribute(signature, "family") + '/' + attribute(signature, "model") + '/' +
+         attribute(signature, "stepping");
+}
+
+// The default size of huge pages is not in the XML. It is the smallest one, unless the kernel's
+// command line names another.
+std::optional<actors::ports::MemoryLayout> layout_of_cells(const xml_node& cells) {
+  constexpr long long kMaxKib = 1LL << 36;
+  actors::ports::MemoryLayout out;
+  for (const xml_node& cell : cells.children("cell")) {
+    const std::int64_t node = cell.attribute("id").as_int();
+    actors::Kib ordinary{std::clamp(cell.child("memory").text().as_llong(), 0LL, kMaxKib)};
+    for (const xml_node& pages : cell.children("pages")) {
+      const actors::Kib size{pages.attribute("size").as_int()};
+      if (size.count <= kUsualPageKib || pages.text().as_int() <= 0) continue;
+      const actors::Kib all = std::min(size * pages.text().as_int(), ordinary);
+      out.pools.push_back({node, size, all});
+      ordinary -= all;
+      if (out.default_page_size == actors::Kib{} || size < out.default_page_size)
+        out.default_page_size = size;
+    }
+    out.pools.push_back({node, {}, ordinary});
+    if (out.pools.size() > actors::ports::MemoryLayout::kMaxPools) return std::nullopt;
+  }
+  return out.pools.size() > 1 ? std::optional{std::move(out)} : std::nullopt;
+}
+
 }  // namespace
 
 std::optional<Capabilities> read_capabilities(std::string_view xml) {
@@ -81,6 +112,8 @@ std::optional<Capabilities> read_capabilities(std::string_view xml) {
   std::ranges::sort(out.huge_page_sizes);
   out.huge_page_sizes.resize(std::min(out.huge_page_sizes.size(), kMaxPageSizes));
   out.cpu = cpu_of(host.child("cpu"));
+  out.cpu_kind = kind_of_cpu(host.child("cpu"));
+  out.layout = layout_of_cells(host.child("topology").child("cells"));
   out.guests = guests_of(document.child("capabilities"));
   return out;
 }

@@ -27,6 +27,12 @@ inline std::vector<std::string> texts_at(std::string_view xml, const char* xpath
   return texts_at(document, xpath);
 }
 
+/// The first of them. Empty: there is none.
+inline std::string first_text_at(std::string_view xml, const char* xpath) {
+  const auto all = texts_at(xml, xpath);
+  return all.empty() ? "" : all.front();
+}
+
 /// True for a loopback or wildcard address.
 inline bool is_on_every_host(const std::string& address) {
   return address == "localhost" || address == "::1" || address == "::" ||

@@ -126,7 +126,7 @@ TEST_CASE(
   CHECK(life.after(50s, Tick{}).effects == std::vector<HostEffect>{Wake{1, 2}});
   const HostOutcome late = life.after(120s, Tick{});
   CHECK(why(late) == ReasonCode::wake_timed_out);
-  CHECK(late.change->reason.detail == "3 requests, the last by ipmi");
+  CHECK(late.change->reason.detail == "nemuri sent 3 requests, the last by ipmi");
   CHECK(life.actor.state() == faulty);
 }
 

@@ -9,7 +9,8 @@ using namespace drivers::config;
 using namespace std::chrono_literals;
 
 std::variant<Loaded, Faults> with_time(const std::string& during) {
-  return read("schedule:\n  - min_hosts: 2\n    during: " + during + "\n");
+  return read("hosts: [{name: srv1, may_sleep: false}]\nschedule:\n  - min_hosts: 2\n    during: " +
+              during + "\n");
 }
 
 std::tuple<std::int64_t, reactor::Duration, reactor::Duration> time_of(const std::string& during) {

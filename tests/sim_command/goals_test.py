@@ -1,33 +1,16 @@
 """What the policies achieve with the scenarios whose READMEs give figures."""
-import csv
-import json
 import os
 import statistics
-import subprocess
-import tempfile
 import unittest
 
-SCENARIOS = os.path.join(os.path.dirname(__file__), "..", "scenarios")
+from simulated import SCENARIOS, simulate
+
 TRACES = os.environ.get("NEMURI_TRACES")
 OFFICE = f"{TRACES}/rnd-2013-08-week1-100vm"
 RECLAIM = "conf.memory.reclaim=true"
 # With so much memory, four hosts are enough, and CPU is the limit.
 LARGER = ["hosts.first.memory=192GiB", "hosts.host{n}.memory=192GiB", "vms.vm{n}.resident=43%"]
 WITHOUT_S3 = [f"hosts.{host}.{one}" for host in ("first", "host{n}") for one in ("s3=false", "suspend_takes=30s", "resume_takes=240s")]
-
-
-def simulate(scenario, *options):
-    """The runs of summary.json. The first one also has "lost_by_day"."""
-    with tempfile.TemporaryDirectory(prefix="nm-") as out:
-        subprocess.run([os.environ["NEMURI"], "sim", os.path.join(SCENARIOS, scenario), "--no-journal", "--out", out, *options],
-                       check=True)
-        with open(f"{out}/summary.json") as file:
-            runs = json.load(file)["runs"]
-        if os.path.exists(f"{out}/seconds.csv"):
-            with open(f"{out}/seconds.csv") as file:
-                lost = [float(row[4]) for row in list(csv.reader(file))[1:]]
-            runs[0]["lost_by_day"] = [sum(lost[at:at + 86400]) for at in range(0, len(lost), 86400)]
-        return runs
 
 
 def medians(scenario, *options):

@@ -3,7 +3,7 @@
 #include <memory>
 
 #include "drivers/libvirt_objects.h"
-#include "drivers/xml/node_text.h"
+#include "drivers/xml/network_xml.h"
 #include "tools/agent/probes.h"
 
 namespace tools::agent {
@@ -14,11 +14,6 @@ namespace {
 Probed not_found(int absent) {
   if (virGetLastErrorCode() == absent) return found(Condition::missing);
   return found(Condition::unavailable, virGetLastErrorMessage());
-}
-
-std::string first_at(const std::string& text, const char* xpath) {
-  const auto all = drivers::xml::texts_at(text, xpath);
-  return all.empty() ? "" : all.front();
 }
 
 // A pool does not know the volumes that another host has made since its last refresh.
@@ -50,9 +45,9 @@ Probed probe_volume(const AgentSettings& settings, virConnectPtr libvirt, const 
   if (virStoragePoolIsActive(pool.get()) != 1)
     return found(Condition::unavailable,
                  "its pool is not active; see virsh pool-start and pool-autostart");
-  const std::string folder =
-      first_at(drivers::take_text(virStoragePoolGetXMLDesc(pool.get(), 0)).value_or(""),
-               "pool[@type='dir' or @type='fs' or @type='netfs']/target/path/text()");
+  const std::string folder = drivers::xml::first_text_at(
+      drivers::take_text(virStoragePoolGetXMLDesc(pool.get(), 0)).value_or(""),
+      "pool[@type='dir' or @type='fs' or @type='netfs']/target/path/text()");
   Resource file = volume;
   file.id = folder.empty() ? name : folder + '/' + name;
   if (folder.empty()) return probe_by_path(settings, pool.get(), file);
@@ -73,10 +68,8 @@ Probed probe_network(const AgentSettings& settings, virConnectPtr libvirt,
   if (!network) return not_found(VIR_ERR_NO_NETWORK);
   if (virNetworkIsActive(network.get()) != 1)
     return found(Condition::unavailable, "it is not active; see virsh net-start and net-autostart");
-  const std::string interface = first_at(
-      drivers::take_text(virNetworkGetXMLDesc(network.get(), 0)).value_or(""),
-      "network[forward/@mode='bridge']/bridge/@name | "
-      "network/forward[@mode and contains('bridge private vepa passthrough', @mode)]/*/@dev");
+  const std::string interface = drivers::xml::uplink_of_network(
+      drivers::take_text(virNetworkGetXMLDesc(network.get(), 0)).value_or(""));
   if (interface.empty()) return found(Condition::local_network);
   Probed out = probe_interface(settings, interface);
   if (out.status.condition != Condition::missing) return out;

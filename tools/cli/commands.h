@@ -28,6 +28,8 @@ struct StatusOptions {
 int status(const StatusOptions& options);
 int list_hosts(const StatusOptions& options);
 int list_vms(const StatusOptions& options);
+/// For the shell's completion. `name` is "vms", "hosts" or "all".
+int print_names(const StatusOptions& options);
 int explain(const StatusOptions& options);
 
 struct EnergyOptions {

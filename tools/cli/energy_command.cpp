@@ -10,6 +10,7 @@
 
 #include "actors/base/json.h"
 #include "actors/base/text.h"
+#include "tools/base/text_table.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/energy_records.h"
 #include "tools/cli/json_output.h"
@@ -70,6 +71,8 @@ void print_dry_run_in_period(const Usage& dry_run, const drivers::EnergySettings
 }
 
 void print_dry_run(const daemon::DryRunReport& savings, const drivers::EnergySettings& settings) {
+  if (savings.projection_text)
+    fmt::print("{}\n", wrapped("", *savings.projection_text, 0, kTerminalWidth));
   fmt::print(
       "This is a dry run since {:%Y-%m-%d %H:%M}. If nemuri had acted for the {} that it "
       "watched:\n",

@@ -38,7 +38,7 @@ int inhibit(const InhibitOptions& options, const std::vector<std::string>& comma
 struct RebootOptions {
   std::string socket;
   std::vector<actors::HostId> hosts;
-  bool all = false, resumes = false, cancels = false;
+  bool all = false, resumes = false, cancels = false, dry_run = false;
   std::int64_t timeout_ms = 3'600'000;  ///< of each run of the command
 };
 int reboot(const RebootOptions& options, const std::vector<std::string>& command);

@@ -143,6 +143,13 @@ int reboot(const RebootOptions& options, const std::vector<std::string>& command
     return fail("reboot", "name hosts, or give one of --all, --continue and --cancel", kBadUsage);
   if (!command.empty() && !drivers::os::can_run(command[0]))
     return fail("reboot", "cannot run " + command[0] + ": no such program", kBadUsage);
+  if (options.dry_run) {
+    api::Reboot question;
+    question.hosts = options.hosts;
+    question.has_command = !command.empty();
+    question.dry_run = true;
+    return run_command("reboot", options.socket, question);
+  }
   // The command inherits this lock, so that nothing reboots a host while a part of it lives on.
   const auto folder = std::filesystem::absolute(command_socket(options.socket)).parent_path();
   const reactor::Fd lock{open(folder.c_str(), O_RDONLY | O_DIRECTORY)};

@@ -84,6 +84,12 @@ std::string waits_column(const api::Usage& use, const std::optional<api::Wait>& 
   return cores(use.cpu_wait) + " more cores" + (out.empty() ? "" : "; " + out);
 }
 
+// A host in maintenance that is not awake shows that, and has the maintenance in its last column.
+std::string state_column(const api::HostStatus& host) {
+  return host.maintenance && host.state == actors::HostState::awake ? "maintenance"
+                                                                    : word_of(host.state);
+}
+
 std::string sleep_column(const api::HostPower& power) {
   if (!power.may_sleep) return power.duties ? "never sleeps: " + *power.duties : "never sleeps";
   const std::string mode = "sleeps by " + word_of(power.sleep_mode) + ", ";
@@ -115,7 +121,7 @@ class StatusPrinter {
                           status.dry_run ? " (dry run)" : ""));
     control_plane(status);
     std::puts("");
-    print(HostList{status.hosts});
+    hosts(status.hosts, false);
     std::puts("");
     VmList vms{std::move(status.vms), std::move(status.shut_off)};
     wide_ ? print(vms) : notable_vms(std::move(vms));
@@ -141,20 +147,25 @@ class StatusPrinter {
     control_plane(answer);
   }
 
-  void print(const HostList& list) const {
-    const bool roles = !list.hosts.empty() && list.hosts.front().role;
+  void print(const HostList& list) const { hosts(list.hosts, true); }
+
+  void hosts(const std::vector<api::HostStatus>& all, bool with_versions) const {
+    const bool roles = !all.empty() && all.front().role;
+    const auto if_versions = [&](const char* heading) { return with_versions ? heading : ""; };
     TextTable rows{{"HOST", roles ? "ROLE" : "", "STATE", ">SINCE", ">CORES", ">LOAD",
                     ">MEMORY GiB", ">NEEDED", ">VMS", if_wide(">NET IN/OUT"), if_wide(">DISK R/W"),
-                    if_wide("TICKETS"), "WAITS FOR"}};
-    for (const api::HostStatus& host : list.hosts) {
+                    if_wide("TICKETS"), if_versions("AGENT"), if_versions("LIBVIRT"),
+                    if_versions("QEMU"), "WAITS FOR"}};
+    for (const api::HostStatus& host : all) {
       const api::HostAdmission& tickets = host.admission;
       rows.push_back(
-          {host.name.text, host.role ? word_of(*host.role) : "", word_of(host.state),
+          {host.name.text, host.role ? word_of(*host.role) : "", state_column(host),
            age_text(host.age), cores(host.cpu) + '/' + cores(host.capacity), percent(host.load_pct),
            memory_column(host), gib_on(host, host.memory_needed), std::to_string(host.vms),
            net_column(host), disk_column(host),
            fmt::format("{}/{} out, {} wait", tickets.tickets_out, tickets.tickets, tickets.waiting),
-           waits_column(host, host.waits)});
+           actors::as_name(host.agent_version.value_or("-")), host.libvirt_version.value_or("-"),
+           host.qemu_version.value_or("-"), waits_column(host, host.waits)});
     }
     table(rows);
   }
@@ -337,6 +348,22 @@ int list_vms(const StatusOptions& options) {
   if (!all.ok()) return fail("vm list", all.error().detail);
   return show<VmList>("vm list", VmList{all.value().vms, all.value().shut_off}, options.json,
                       options.wide);
+}
+
+// The shell would expand other names, so it gets only plain words. A frozen controller must not
+// freeze the shell.
+int print_names(const StatusOptions& options) {
+  const auto all = ask(options.socket, api::GetStatus{}, std::chrono::seconds{2});
+  if (!all.ok()) return fail("names", all.error().detail);
+  if (options.name != "vms")
+    for (const api::HostStatus& host : all.value().hosts)
+      std::puts(host.name.text.c_str());
+  if (options.name == "hosts") return 0;
+  for (const api::VmStatus& vm : all.value().vms)
+    std::puts(actors::vm_word(vm.name, vm.id).c_str());
+  for (const api::InactiveVmStatus& vm : all.value().shut_off)
+    std::puts(actors::vm_word(vm.name, vm.id).c_str());
+  return 0;
 }
 
 int explain(const StatusOptions& options) {

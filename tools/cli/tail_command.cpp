@@ -1,4 +1,6 @@
 // nemuri tail: the lines of a running controller, as they come.
+#include <unistd.h>
+
 #include <deque>
 #include <thread>
 
@@ -137,6 +139,9 @@ int tail(const TailOptions& given) {
     return fail("tail", "--until is before --since", kBadUsage);
   if (const int code = check_names(options); code != 0) return code;
   if (range.since) warn_of_short_history(options, *range.since);
+  // A program such as `grep -c` prints nothing before its input ends.
+  if (range.since && options.follow && isatty(STDOUT_FILENO) == 0 && isatty(STDERR_FILENO) != 0)
+    fail("tail", "after the past lines, it waits for new ones; add --no-follow to end there");
   Follower follower{options, range};
   for (auto client = SocketClient::connect(options.socket);; client = connect_again(options)) {
     const char* advice = range.since ? "; `nemuri replay --tail` needs no controller" : "";

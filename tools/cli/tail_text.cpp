@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
+#include "actors/vm/vm_actor.h"
 #include "tools/base/wall_clock.h"
 
 namespace tools::cli {
@@ -18,6 +19,14 @@ void print_new_day(reactor::Duration wall) {
   const auto day_of = [](auto time) { return local_text(time, "%A, %Y-%m-%d"); };
   static std::string day = day_of(wall_clock());
   if (std::exchange(day, day_of(wall)) != day_of(wall)) fmt::print("-- {} --\n", day);
+}
+
+// The state `gone` also stands for a VM that is about to start, which people would not call gone.
+std::string states_text(const api::TailLine& line) {
+  if (line.from != line.to) return line.from + " -> " + line.to;
+  const bool is_off =
+      line.kind == actors::ActorKind::vm && line.to == name_of(actors::VmState::gone);
+  return is_off ? "not running" : line.to;
 }
 
 /// Yellow: a problem. Blue: asleep or suspending. Cyan: in progress. Green: complete or awake.
@@ -57,7 +66,7 @@ std::string to_terminal(const api::TailLine& line, bool colour) {
   const auto vm = actors::VmId::parse(line.vm.empty() ? line.id : line.vm);
   const std::string who = fmt::format("{} {}", name_of(line.kind),
                                       vm ? shown_name(line.name, *vm) : actors::as_name(line.name));
-  const std::string states = line.from == line.to ? line.from : line.from + " -> " + line.to;
+  const std::string states = states_text(line);
   const char* paint = colour ? colour_of(line.to) : "";
   return fmt::format("{}  {:<16} {}{:<24}{}  {}", clock_text(line.wall), actors::clean(who), paint,
                      actors::clean(states), *paint ? "\x1b[0m" : "",

@@ -9,6 +9,7 @@
 #include "actors/base/json.h"
 #include "actors/base/text.h"
 #include "tools/base/wall_clock.h"
+#include "tools/daemon/projection_text.h"
 #include "tools/sim/result_folder.h"
 
 namespace tools::daemon {
@@ -16,6 +17,8 @@ namespace tools::daemon {
 namespace {
 
 constexpr const char* kSavings = "the savings of the dry run";
+constexpr std::chrono::seconds kFirstProjection{90};
+constexpr std::chrono::hours kLongestProjectionPause{1};
 
 std::filesystem::path savings_file(const std::string& state_dir) {
   return state_dir + "/energy/dry-run.json";
@@ -33,6 +36,7 @@ DryRun::DryRun(reactor::Loop& loop, drivers::os::DiskQueue& disk, EnergyLog& log
       state_dir_(settings.state_dir),
       controller_(controller),
       tail_(std::move(tail)),
+      projector_(loop),
       timer_(loop, [this] { second(); }) {
   timer_.start(std::chrono::seconds{1}, std::chrono::seconds{1});
 }
@@ -49,6 +53,25 @@ void DryRun::second() {
   if (!without_) begin();
   without_->second(loop_.now(), reconciler.pool());
   if (may_reclaim(reconciler.pool().settings)) with_->second(loop_.now(), reconciler.pool());
+  if (loop_.now() >= project_at_ && reconciler.synced()) project();
+}
+
+// The shadows need hours to come to rest, as a real pool does. The projection shows their end now.
+// It takes seconds of CPU, so it runs in a copy of this process, and less often as time passes.
+void DryRun::project() {
+  const reactor::Instant now = loop_.now();
+  project_at_ = now + std::min<reactor::Duration>(now - began_, kLongestProjectionPause);
+  const actors::Pool& pool = controller_.reconciler().pool();
+  if (pool.vms.empty()) return;
+  const auto work = [now, &pool] {
+    return actors::json_text(
+        planning::project(planning::picture_of(now, pool, planning::LoadRecord{pool.history})));
+  };
+  (void)projector_.start(work, [this](const reactor::Result<std::string>& text) {
+    planning::Projection made;
+    if (!without_ || !text.ok() || !actors::from_json_text(text.value(), made)) return;
+    projection_ = made;
+  });
 }
 
 // The tail shows what would happen with the present settings.
@@ -65,6 +88,9 @@ void DryRun::begin() {
       read_savings(state_dir_).value_or(BothSavings{{wall_clock()}, {wall_clock()}});
   without_.emplace(earlier.without, false, tail_if(false));
   with_.emplace(earlier.with, true, tail_if(true));
+  projection_ = earlier.projection;
+  began_ = loop_.now();
+  project_at_ = began_ + kFirstProjection;
   may_have_file_ = true;
   save();
 }
@@ -144,6 +170,8 @@ DryRunReport savings_view(const BothSavings& both, bool reclaims,
     out.saved_cost = text.substr(2);
   if (other.covered > reactor::Duration{})
     out.other = {!reclaims, other.saved_j(), other.migrations, both.with.donors};
+  out.projection = both.projection;
+  if (both.projection) out.projection_text = projection_text(*both.projection, settings);
   for (const auto& limit : savings.main_limits())
     out.limits.push_back({limit.text, limit.lasted.count() / 1'000});
   return out;

@@ -6,11 +6,13 @@
 
 #include "actors/controller/controller.h"
 #include "drivers/os/disk_queue.h"
+#include "drivers/os/forked_work.h"
 #include "drivers/settings.h"
 #include "reactor/timer.h"
 #include "tools/base/command.h"
 #include "tools/daemon/energy_log.h"
 #include "tools/sim/experiments/shadow.h"
+#include "tools/sim/plan/projection.h"
 
 namespace tools::daemon {
 
@@ -47,20 +49,24 @@ struct DryRunReport {
   std::vector<SavingLimit> limits{};        ///< the most important first
   std::optional<std::string> saved_cost{};  ///< money and CO2, for people
   std::optional<OtherSaving> other{};
+  std::optional<planning::Projection> projection{};  ///< none: in the first minutes
+  std::optional<std::string> projection_text{};      ///< for people
   static void fields(auto& archive, auto& self) {
     archive("since_ms", self.since)("covered_s", self.covered_s)("all_awake_j", self.all_awake_j);
     archive("used_j", self.used_j)("saved_j", self.saved_j)("migrations", self.migrations);
     archive("sleeps", self.sleeps)("limits", self.limits)("saved_cost", self.saved_cost);
-    archive("other", self.other);
+    archive("other", self.other)("projection", self.projection)("projection_text",
+                                                                self.projection_text);
   }
 };
 
 /// The figures without and with `memory.reclaim`.
 struct BothSavings {
   experiments::Savings without{}, with{};
+  std::optional<planning::Projection> projection{};  ///< with the present settings
   static void fields(auto& archive, auto& self) {
     experiments::Savings::fields(archive, self.without);
-    archive("with_reclaim", self.with);
+    archive("with_reclaim", self.with)("projection", self.projection);
   }
 };
 
@@ -81,11 +87,12 @@ class DryRun {
  private:
   void second();
   bool reclaims() const { return controller_.reconciler().pool().settings.reclaim; }
-  BothSavings savings() const { return {without_->savings(), with_->savings()}; }
+  BothSavings savings() const { return {without_->savings(), with_->savings(), projection_}; }
   void begin();
   void end();
   void save();
   void close_minute();
+  void project();
 
   reactor::Loop& loop_;
   drivers::os::DiskQueue& disk_;
@@ -97,6 +104,9 @@ class DryRun {
   std::optional<experiments::Shadow> without_, with_;  ///< `memory.reclaim`
   bool may_have_file_ = true;   ///< of the totals; an earlier controller may have left one
   reactor::Duration minute_{};  ///< when the current one began, since 1970
+  std::optional<planning::Projection> projection_;
+  reactor::Instant began_{}, project_at_{};
+  drivers::os::ForkedWork projector_;
   reactor::Timer timer_;
 };
 

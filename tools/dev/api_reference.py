@@ -5,6 +5,7 @@ import re
 
 REPO = pathlib.Path(__file__).resolve().parents[2]
 SOURCES = """actors/api/*.h tools/cli/json_output.h tools/cli/doctor/* tools/daemon/dry_run.h actors/base/reason.h
+    tools/cli/plan/answer.h tools/sim/plan/projection.h tools/sim/plan/remedies.h tools/daemon/energy_view.h
     actors/messages/change.h actors/messages/inhibitors.h actors/messages/re*_plan.h
     actors/migration/preflight.h actors/ports/*.h actors/host/*.h actors/vm/*.h actors/settings.h"""
 CODE = "".join(path.read_text(encoding="utf-8") for pattern in SOURCES.split() for path in sorted(REPO.glob(pattern)))

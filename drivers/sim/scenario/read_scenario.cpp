@@ -131,6 +131,8 @@ std::variant<Scenario, config::Faults> with_settings(Scenario scenario,
   Reading in;
   in.out = std::move(scenario);
   read_conf(in, conf, "");
+  if (in.reader.places().contains("rules"))
+    config::read_rules(in.reader, conf["rules"], "rules", in.out.settings);
   if (in.reader.any_fault()) return std::move(in.reader).take_faults();
   return std::move(in.out);
 }

@@ -185,7 +185,7 @@ class TableReader {
 
   // A time of day that is far before the last one belongs to the next day.
   void add_stamp(const CsvRecord& record, std::size_t column, TimeStamps& stamps) {
-    constexpr Duration kDay = std::chrono::days{1};
+    constexpr Duration kWholeDay = std::chrono::days{1};
     if (!layout_.times || problem_) return;
     auto time = layout_.times->read(record.cells[column]);
     if (!time) {
@@ -193,7 +193,7 @@ class TableReader {
       return;
     }
     if (!layout_.times->has_date() && !stamps.empty())
-      *time += (stamps.back().at - *time + kDay / 2) / kDay * kDay;
+      *time += (stamps.back().at - *time + kWholeDay / 2) / kWholeDay * kWholeDay;
     stamps.push_back({*time, record.line});
   }
 

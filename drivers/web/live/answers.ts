@@ -45,6 +45,7 @@ export interface Savings {
   covered_s: number;
   all_awake_j: number;
   limits: { text: string; lasted_s: number }[];
+  projection_text?: string;
   other?: { reclaim: boolean; saved_j: number; donors: string[] };
 }
 

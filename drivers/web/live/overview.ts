@@ -176,6 +176,8 @@ export function overview(context: Context): View {
         "div",
         { class: "stack" },
         notes.length > 0 && card("Notes", element("ul", {}, notes)),
+        pool.savings?.projection_text &&
+          card("A year with nemuri", element("p", {}, withCommands(pool.savings.projection_text))),
         powerCard(context),
         pool.savings && limitsCard(pool.savings),
         card("What nemuri did, and why", past && activityList(past.activities, 8, pool)),

@@ -30,6 +30,7 @@ void add_groups(CLI::App& app) {
 
 void add_all(CLI::App& app, int& exit_code, const Words& program) {
   add_groups(app);
+  add_plan_command(app, exit_code);
   add_set_up_commands(app, exit_code);
   add_watch_commands(app, exit_code);
   add_operator_commands(app, exit_code, program);

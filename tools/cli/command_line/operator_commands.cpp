@@ -167,6 +167,11 @@ void add_maintenance(CLI::App& app, int& exit_code) {
           "End the maintenance: the host takes VMs again, and may sleep")
       ->excludes("--for")
       ->excludes("--until");
+  command
+      .add_flag_callback(
+          "--dry-run", [&request] { request.dry_run = true; },
+          "Only show where the VMs would go; exit code 1 if one cannot leave")
+      ->excludes("--end");
   add_no_wait(command, request, "Do not wait until the hosts are empty");
 }
 
@@ -186,6 +191,11 @@ void add_reboot(CLI::App& app, int& exit_code, const std::vector<std::string>& p
   command.add_flag("--continue", options->resumes,
                    "Follow the last reboot again, and retry its host if it has stopped");
   command.add_flag("--cancel", options->cancels, "Give the last reboot up");
+  command
+      .add_flag("--dry-run", options->dry_run,
+                "Only check that all VMs can move, and show the order")
+      ->excludes("--continue")
+      ->excludes("--cancel");
   as_time(command.add_option("--timeout", options->timeout_ms,
                              "The longest time for each run of the command; default: 1h"));
   on_pool(command, exit_code, Needs::controller, options,

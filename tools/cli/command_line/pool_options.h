@@ -61,6 +61,7 @@ CLI::Option* add_host_names(CLI::App& command, std::vector<actors::HostId>& host
 
 // Each of these declares the commands of its file. Their callbacks set the exit code.
 void add_set_up_commands(CLI::App& app, int& exit_code);
+void add_plan_command(CLI::App& app, int& exit_code);
 void add_watch_commands(CLI::App& app, int& exit_code);
 /// `program` gets the words after the `--` of `inhibit` and `reboot`, before they run.
 void add_operator_commands(CLI::App& app, int& exit_code, const std::vector<std::string>& program);

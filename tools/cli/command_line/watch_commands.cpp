@@ -28,7 +28,8 @@ void add_status(CLI::App& app, int& exit_code) {
   CLI::App& command = add_command(
       app, kWatch, "status", "Shows the hosts, and the VMs that move, wait or need attention",
       "Example: nemuri status --json | python3 -m json.tool\n"
-      "MEMORY of a host: what its VMs have or use, and the most that nemuri admits there.");
+      "MEMORY of a host: what its VMs have or use, and the most that nemuri admits there.\n"
+      "NEEDED: what their guests need of that. It is less only with memory.reclaim.");
   command.add_flag("--power", options->power, "Show how reliably and how fast each host wakes");
   command.add_flag("--meters", options->meters, "Show what each watt meter reads, or why it fails");
   on_tables(command, exit_code, options, cli::status);
@@ -38,9 +39,20 @@ void add_lists(CLI::App& app, int& exit_code) {
   on_tables(add_command(*app.get_subcommand("vm"), kVms, "list",
                         "Lists the VMs, also those that are shut off", "Example: nemuri vm list"),
             exit_code, std::make_shared<StatusOptions>(), cli::list_vms);
-  on_tables(add_command(*app.get_subcommand("host"), kHosts, "list", "Lists the hosts",
-                        "Example: nemuri host list"),
+  on_tables(add_command(*app.get_subcommand("host"), kHosts, "list",
+                        "Lists the hosts, with their versions", "Example: nemuri host list"),
             exit_code, std::make_shared<StatusOptions>(), cli::list_hosts);
+}
+
+// It has no section, so the help does not list it.
+void add_names(CLI::App& app, int& exit_code) {
+  auto options = std::make_shared<StatusOptions>();
+  CLI::App& command =
+      add_command(app, "", "names", "Prints the names that the shell completes", "");
+  command.add_option("kind", options->name)
+      ->required()
+      ->check(CLI::IsMember({"vms", "hosts", "all"}));
+  on_pool(command, exit_code, Needs::controller, options, cli::print_names);
 }
 
 void add_tail(CLI::App& app, int& exit_code) {
@@ -133,6 +145,7 @@ void add_calibrate(CLI::App& app, int& exit_code) {
 void add_watch_commands(CLI::App& app, int& exit_code) {
   add_status(app, exit_code);
   add_lists(app, exit_code);
+  add_names(app, exit_code);
   add_tail(app, exit_code);
   add_explain(app, exit_code);
   add_energy(app, exit_code);

@@ -12,6 +12,7 @@
 #include <filesystem>
 
 #include "drivers/redis/access.h"
+#include "drivers/redis/server.h"
 
 namespace tools::cli {
 

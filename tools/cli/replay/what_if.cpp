@@ -199,7 +199,9 @@ class Comparison {
 
 std::optional<std::string> fault_of_what_if(const ReplayOptions& options) {
   if (options.policy == "all") return "--policy: name one policy";
-  const auto made = sim::with_settings({}, options.set);
+  std::vector<std::string> set = options.set;  // rules name hosts, which are not known yet
+  std::erase_if(set, [](const std::string& one) { return one.starts_with("rules="); });
+  const auto made = sim::with_settings({}, set);
   if (const auto* wrong = std::get_if<sim::BadUsage>(&made)) return wrong->text;
   if (options.policy.empty()) return std::nullopt;
   const auto bad = sim::check_policy(options.policy);

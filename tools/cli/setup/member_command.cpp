@@ -86,7 +86,8 @@ Result<std::string> invite(const Loaded& config, const drivers::Invitation& invi
   return fmt::format("{}/{}/{}", config.drivers.redis.listen, config.settings.pool, token);
 }
 
-// Once the host has left the pool, nemuri can no longer wake it or finish its migrations.
+// Once the host has left the pool, nemuri can no longer wake it or finish its migrations. In a dry
+// run no VM can move, so the VMs leave the pool with their host.
 std::optional<std::string> why_host_must_stay(const api::Status& status, const std::string& name) {
   using enum actors::HostState;
   const actors::HostId id{name};
@@ -96,6 +97,16 @@ std::optional<std::string> why_host_must_stay(const api::Status& status, const s
   if (state == asleep || state == suspending || state == waking)
     return fmt::format("{0} is {1}; first type: nemuri wake {0}; nemuri maintenance {0}", name,
                        name_of(state));
+  const auto involves_it = [&](const api::MigrationStatus& one) {
+    return one.source == id || one.target == id;
+  };
+  if (status.dry_run && state == awake && std::ranges::none_of(status.migrations, involves_it)) {
+    if (std::ranges::contains(status.vms, id, &api::VmStatus::host))
+      fmt::print(stderr,
+                 "The pool is in a dry run, so the VMs of {} stay there, and keep running.\n",
+                 name);
+    return std::nullopt;
+  }
   for (const api::VmStatus& vm : status.vms)
     if (vm.host == id || vm.target == id)
       return fmt::format("{0} has VMs; first type: nemuri {1} {0}. For a stolen host, use --force",

@@ -129,45 +129,25 @@ void set_times(drivers::sim::HostModel& host, const actors::PowerProfile& profil
   if (profile.up_takes > actors::Duration{}) host.resume_takes = profile.up_takes;
 }
 
-PoolCopy::PoolCopy(const actors::Pool& real) : shape_(shape_of(real)) {}
-
-bool PoolCopy::is_outdated(const actors::Pool& real) const {
-  return rules_.size() != rules_in_use_ || shape_of(real) != shape_;
-}
-
-drivers::sim::Scenario PoolCopy::scenario(reactor::Instant now, const actors::Pool& real,
-                                          const std::map<actors::VmId, actors::HostId>& places,
-                                          const std::set<actors::HostId>& asleep) {
+drivers::sim::Scenario copy_of_hosts(reactor::Instant now, const actors::Pool& real,
+                                     const std::set<actors::HostId>& asleep) {
   drivers::sim::Scenario out;
   out.wall = real.history.local_time + now.time_since_epoch();
   out.settings = acting(real.settings);
-  for (const actors::Host* host : hosts_to_copy(real))
+  for (const actors::Host* host : hosts_to_copy(real)) {
     out.link.bytes_s =
         std::max(out.link.bytes_s, plausible(real.speed.between(*host, *host).count).count * 1'024);
-  const auto encrypts = [](const auto& host) { return can_encrypt(host.second, host.second); };
-  if (out.settings.migration.tls && std::ranges::any_of(real.hosts, encrypts)) out.link.encrypt();
-  std::map<actors::HostId, std::size_t> hosts;
-  for (const actors::Host* host : hosts_to_copy(real)) {
-    hosts.emplace(host->name(), out.hosts.size());
     drivers::sim::HostModel& model = out.hosts.emplace_back(host_model(real, *host));
     const bool really_sleeps = host->actor.state() == actors::HostState::asleep;
     model.asleep = model.plan.may_sleep && (really_sleeps || asleep.contains(host->name()));
     out.settings.hosts.push_back(model.plan);
   }
-  for (const auto& [id, vm] : real.vms) {
-    if (!places.empty() && !places.contains(id)) continue;
-    const auto host = hosts.find(places.empty() ? vm.actor.host() : places.at(id));
-    if (host == hosts.end()) continue;
-    out.vms.emplace_back(model_of(now, real, id)).on = host->first;
-    out.hosts[host->second].asleep = false;
-  }
-  out.settings.rules.insert(out.settings.rules.end(), rules_.begin(), rules_.end());
-  rules_in_use_ = rules_.size();
+  const auto encrypts = [](const auto& host) { return can_encrypt(host.second, host.second); };
+  if (out.settings.migration.tls && std::ranges::any_of(real.hosts, encrypts)) out.link.encrypt();
   return out;
 }
 
-drivers::sim::VmModel PoolCopy::model_of(reactor::Instant now, const actors::Pool& real,
-                                         const actors::VmId& id) {
+drivers::sim::VmModel copy_of_vm(const actors::Pool& real, const actors::VmId& id) {
   const actors::Vm& vm = real.vms.at(id);
   drivers::sim::VmModel out;
   out.id = id;
@@ -188,43 +168,68 @@ drivers::sim::VmModel PoolCopy::model_of(reactor::Instant now, const actors::Poo
   out.needs = {{.need = need_in_copy(real, id)}};
   out.binding = vm.binding();
   if (vm.requirements) out.labels = vm.requirements->labels;
-  if (stays_in_copy(now, real, id))
-    out.labels.emplace_back(actors::ports::kLeaveAlone);
-  else if (auto label = label_for_hosts(real, id))
-    out.labels.push_back(*std::move(label));
   return out;
 }
 
-// None: every host can run the VM.
-std::optional<std::string> PoolCopy::label_for_hosts(const actors::Pool& real,
-                                                     const actors::VmId& id) {
-  const std::vector<const actors::Host*> all = hosts_to_copy(real);
-  std::vector<std::string> able;
-  for (const actors::Host* host : all)
-    if (host->name() == real.vms.at(id).actor.host() ||
-        !(real.obstacle(*host, id) || real.is_one_way(*host, id)))
-      able.push_back(host->name().text);
-  if (able.size() == all.size()) return std::nullopt;
-  auto rule = std::ranges::find(rules_, able, &actors::VmRule::hosts);
-  if (rule == rules_.end())
-    rule =
-        rules_.insert(rule, {.vms = {fmt::format("compatible-{}", rules_.size())}, .hosts = able});
-  return rule->vms.front();
-}
-
 // The simulated machines are not the real ones, and nobody works on them.
-actors::ports::Writes PoolCopy::knowledge_of(const actors::Pool& real) {
-  using actors::ports::Table;
+actors::ports::Writes host_records_of(const actors::Pool& real) {
   actors::ports::Writes out;
-  for (const auto& [vm, history] : real.history.vms)
-    out.push_back({Table::histories, vm.text(), actors::json_text(history)});
   for (const actors::Host* host : hosts_to_copy(real)) {
     actors::SavedHost saved{host->actor.record()};
     saved.record.set_machine({});
     if (saved.record.last_power() == actors::LastPower::switched_off)
       saved.record.set_last_power(actors::LastPower::unknown);
-    out.push_back({Table::hosts, host->name().text, saved.to_text(real.history.local_time)});
+    out.push_back(
+        {actors::ports::Table::hosts, host->name().text, saved.to_text(real.history.local_time)});
   }
+  return out;
+}
+
+PoolCopy::PoolCopy(const actors::Pool& real) : shape_(shape_of(real)) {}
+
+bool PoolCopy::is_outdated(const actors::Pool& real) const {
+  return rules_.all().size() != rules_in_use_ || shape_of(real) != shape_;
+}
+
+drivers::sim::Scenario PoolCopy::scenario(reactor::Instant now, const actors::Pool& real,
+                                          const std::map<actors::VmId, actors::HostId>& places,
+                                          const std::set<actors::HostId>& asleep) {
+  drivers::sim::Scenario out = copy_of_hosts(now, real, asleep);
+  std::map<actors::HostId, drivers::sim::HostModel*> hosts;
+  for (drivers::sim::HostModel& host : out.hosts)
+    hosts.emplace(host.plan.name, &host);
+  for (const auto& [id, vm] : real.vms) {
+    if (!places.empty() && !places.contains(id)) continue;
+    const auto host = hosts.find(places.empty() ? vm.actor.host() : places.at(id));
+    if (host == hosts.end()) continue;
+    out.vms.emplace_back(model_of(now, real, id)).on = host->first;
+    host->second->asleep = false;
+  }
+  out.settings.rules.append_range(rules_.all());
+  rules_in_use_ = rules_.all().size();
+  return out;
+}
+
+drivers::sim::VmModel PoolCopy::model_of(reactor::Instant now, const actors::Pool& real,
+                                         const actors::VmId& id) {
+  drivers::sim::VmModel out = copy_of_vm(real, id);
+  if (stays_in_copy(now, real, id)) {
+    out.labels.emplace_back(actors::ports::kLeaveAlone);
+    return out;
+  }
+  const std::vector<const actors::Host*> hosts = hosts_to_copy(real);
+  std::vector<actors::HostId> names(hosts.size());
+  std::ranges::transform(hosts, names.begin(), &actors::Host::name);
+  if (auto label =
+          rules_.label_for(barriers_of(real, id, hosts), real.vms.at(id).actor.host(), names))
+    out.labels.push_back(*std::move(label));
+  return out;
+}
+
+actors::ports::Writes PoolCopy::knowledge_of(const actors::Pool& real) {
+  actors::ports::Writes out = host_records_of(real);
+  for (const auto& [vm, history] : real.history.vms)
+    out.push_back({actors::ports::Table::histories, vm.text(), actors::json_text(history)});
   return out;
 }
 

@@ -4,6 +4,7 @@
 #include "actors/pool/pool.h"
 #include "actors/ports/store.h"
 #include "drivers/sim/scenario.h"
+#include "tools/sim/experiments/barriers.h"
 
 namespace experiments {
 
@@ -24,6 +25,16 @@ void set_own_use(drivers::sim::HostModel& host, actors::Mcores own);
 /// Lets the host sleep and wake as fast as the real one, as far as that is known.
 void set_times(drivers::sim::HostModel& host, const actors::PowerProfile& profile);
 
+/// The hosts, the link and the settings, without VMs. Hosts sleep if they really do, or if `asleep`
+/// has them.
+drivers::sim::Scenario copy_of_hosts(reactor::Instant now, const actors::Pool& real,
+                                     const std::set<actors::HostId>& asleep);
+/// The VM without its host, its load, and what keeps it from some hosts.
+drivers::sim::VmModel copy_of_vm(const actors::Pool& real, const actors::VmId& id);
+/// The wake times and maintenances of the hosts, for the store of a simulation.
+actors::ports::Writes host_records_of(const actors::Pool& real);
+
+/// A copy that follows the real pool, for a shadow.
 class PoolCopy {
  public:
   explicit PoolCopy(const actors::Pool& real);
@@ -41,11 +52,8 @@ class PoolCopy {
   static actors::ports::Writes knowledge_of(const actors::Pool& real);
 
  private:
-  std::optional<std::string> label_for_hosts(const actors::Pool& real, const actors::VmId& id);
-
   std::string shape_;
-  /// Simulated hosts are all compatible. So a rule keeps a VM on the hosts that can really run it.
-  std::vector<actors::VmRule> rules_;
+  BarrierRules rules_;
   std::size_t rules_in_use_ = 0;
 };
 

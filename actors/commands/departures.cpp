@@ -1,0 +1,66 @@
+#include "actors/commands/departures.h"
+
+#include <fmt/ranges.h>
+
+#include "actors/base/text.h"
+#include "actors/pool/inhibited.h"
+
+namespace actors::commands {
+
+namespace {
+
+// Passing work, such as a backup, only delays the move.
+std::string why_vm_stays(const Context& context, const VmId& id) {
+  const VmActor& vm = context.pool.vms.at(id).actor;
+  if (vm.state() == VmState::unmanaged || vm.state() == VmState::stranded) {
+    const auto why = vm.waits(context.now);
+    return why ? to_text(*why) : std::string{name_of(vm.state())};
+  }
+  const Inhibitor* held = keeps_in_place(context.pool, id, Motive::evacuation);
+  return held && held->is_deliberate() ? to_text(held->reason()) : "";
+}
+
+}  // namespace
+
+Departures departures_from(const Context& context, ClusterView& cluster, const Host& host) {
+  const Pool& pool = context.pool;
+  Departures out;
+  for (const VmId& id : host.use.residents) {
+    const std::string name = vm_word(pool.name_of_vm(id), id);
+    const auto stays = [&](const std::string& why) {
+      out.staying.push_back(fmt::format("{} on {}: {}", name, host.name().text, why));
+    };
+    if (const std::string why = why_vm_stays(context, id); !why.empty()) {
+      stays(why);
+      continue;
+    }
+    actors::VmView& vm = cluster.vm(id);
+    const bool is_on_its_way = !vm.vm->actor.target().text.empty();
+    HostView* to = is_on_its_way ? vm.host : cluster.place(vm, Partners::follow);
+    if (!to) {
+      stays("no other host has room for it, can run it, and has a QEMU that is as new");
+      continue;
+    }
+    if (!is_on_its_way) cluster.move(vm, *to, Motive::evacuation, {});
+    out.moves.push_back(name + " -> " + to->host->name().text);
+    if (!to->awake) out.wakes.insert(to->host->name());
+    out.takes += pool.speed.time_for(pool.memory_to_copy(id), host);
+  }
+  std::ranges::sort(out.moves);
+  return out;
+}
+
+std::string summary_of(const Departures& departures) {
+  const std::size_t count = departures.moves.size();
+  if (count == 0) return "no VM would move";
+  std::string out =
+      fmt::format("{} VM{} would move, in about {}", count, count == 1 ? "" : "s",
+                  age_text(std::chrono::ceil<std::chrono::seconds>(departures.takes)));
+  std::vector<std::string> wakes;
+  for (const HostId& host : departures.wakes)
+    wakes.push_back(host.text);
+  if (!wakes.empty()) out += fmt::format(", after the wake of {}", fmt::join(wakes, ", "));
+  return out;
+}
+
+}  // namespace actors::commands

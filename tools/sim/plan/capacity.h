@@ -1,0 +1,48 @@
+// Answers whether the VMs fit: after the loss of a host, without some hosts, and with more VMs. It
+// places them with the controller's own filters and ledgers. All hosts count, also those that
+// sleep.
+#pragma once
+
+#include "tools/sim/plan/levels.h"
+
+namespace planning {
+
+/// What happens to the VMs of a host that fails, or leaves the pool.
+struct Loss {
+  struct Stranded {
+    std::string vm, why;
+  };
+  std::vector<actors::HostId> hosts{};
+  std::vector<Stranded> stranded{};  ///< the VMs that find no other host
+  actors::Mcores peak_load{};        ///< of all VMs
+  actors::Mcores admitted_cpu{};     ///< of the other hosts
+
+  actors::Mcores lacks_cpu() const { return std::max(peak_load - admitted_cpu, actors::Mcores{}); }
+  bool is_survived() const { return stranded.empty() && peak_load <= admitted_cpu; }
+};
+
+/// The losses of one host that the pool does not survive. The VMs of that host start again.
+std::vector<Loss> fatal_losses(const Picture& picture, const Level& peak);
+
+/// Lets the VMs of these hosts migrate. If none is stranded, the hosts are removed from the
+/// picture.
+Loss retire(Picture& picture, const std::vector<actors::HostId>& hosts, const Level& peak);
+
+struct VmSize {
+  std::int64_t vcpus = 1;
+  actors::Kib memory{};
+};
+
+struct Room {
+  static constexpr std::int64_t kMaxVms = 10'000;
+  std::int64_t by_memory = 0;    ///< VMs that the hosts admit
+  std::int64_t by_cpu = 0;       ///< VMs that would get their CPU at the peak load
+  actors::Mcores cpu_of_each{};  ///< as much for each vCPU as the present VMs use then
+  /// VMs with which the pool still survives the loss of any host. None: it does not do so now.
+  std::optional<std::int64_t> with_spare{};
+
+  std::int64_t vms() const { return std::min(by_memory, by_cpu); }
+};
+Room room_for(const Picture& picture, const VmSize& size, const Level& peak);
+
+}  // namespace planning
