@@ -97,14 +97,16 @@ are_hardened() {
   done
 }
 
-quick_start() { # quick_start N: the commands of its Nth block
-  awk -v wanted="$1" '/^## / { here = /^## Quick start/ }
-    here && /^```/ { inside = $0 != "```" && ++block == wanted; next }
-    inside' "$REPO/README.md"
+quick_start() { # quick_start WORDS: the commands of its block that has these words
+  awk -v words="$1" '/^## / { here = /^## Quick start/ }
+    here && /^```$/ && index(block, words) { printf "%s", block; exit }
+    { block = /^```/ ? "" : block $0 "\n" }' "$REPO/README.md"
 }
 type_block() { on srv1 "$(quick_start "$1")"; }
-few_commands() { [ "$(for block in 2 3 4; do quick_start $block; done | grep -c '^[a-z]')" -le 5 ]; }
-add_hosts() { type_block 2 >"$SCRATCH/lines" && [ "$(grep -c -- --join "$SCRATCH/lines")" = 3 ]; }
+few_commands() {
+  [ "$(for words in 'nemuri init' 'nemuri doctor' 'dry-run off'; do quick_start "$words"; done | grep -c '^[a-z]')" -le 5 ]
+}
+add_hosts() { type_block 'nemuri init' >"$SCRATCH/lines" && [ "$(grep -c -- --join "$SCRATCH/lines")" = 3 ]; }
 line_of() { grep "# on $1\$" "$SCRATCH/lines"; }
 refuses() { ! on "$1" "$2" 2>"$SCRATCH/said" && grep "$3" "$SCRATCH/said"; }
 
@@ -414,10 +416,10 @@ check "the controller shows the VM" soon shows '^vm1 +srv2 '
 check "the pool's socket reaches it" on srv1 'virsh -c "$(nemuri uri)" vcpuinfo vm1'
 check "the hook refuses a second copy" refuses srv1 'virsh -c "$(nemuri uri)" dumpxml vm1 >/root/again.xml; virsh create /root/again.xml' 'already runs on srv2'
 check "no other user can hold the hook's lock" on srv1 '[ "$(stat -c %a /run/nemuri-hook.lock)" = 600 ]'
-check "quick start: doctor and energy" soon type_block 3
+check "quick start: doctor and energy" soon type_block 'nemuri doctor'
 stand_in_for_sleep
 watch_migrations
-check "quick start: let nemuri act" type_block 4
+check "quick start: let nemuri act" type_block 'dry-run off'
 check "its postcopy is cut, and resumes" cut_postcopy
 check "the VM moves to srv1" soon shows '^vm1 +srv1 +running'
 check "its memory was encrypted" was_encrypted

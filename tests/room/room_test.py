@@ -57,12 +57,12 @@ class Room(Story):
 
     def test_1_the_packages_are_installed_beside_a_running_vm(self):
         agent = "apt install ./build/packages/nemuri-agent.deb"
-        together(lambda: on("srv1", quick_start(1) + agent), lambda: room("guest", "srv2", "vm1") + on("srv2", agent))
+        together(lambda: on("srv1", quick_start("apt install") + agent), lambda: room("guest", "srv2", "vm1") + on("srv2", agent))
         self.assertNotIn(":6379", on("srv1", "ss -ltn"))
         together(*(lambda host=host: on(host, "ufw allow 22,2049/tcp; ufw --force enable") for host in HOSTS))  # only SSH and NFS
 
     def test_2_the_hosts_join(self):
-        init, add = quick_start(2).splitlines()
+        init, add = quick_start("nemuri init").splitlines()
         on("srv1", f"echo secret >bmc; {init} --bmc-user admin --bmc-password-file bmc")
         on("srv1", "systemctl set-property nemuri CPUWeight=5000")  # or its Redis misses answers while libvirt works
         on("srv1", "cd /etc/nemuri; cat >>conf.yaml; sed -i '/^redis:/a\\  lease: 30s' conf.yaml; systemctl restart nemuri", input=SETTINGS)
@@ -89,7 +89,7 @@ class Room(Story):
         on("srv2", "ufw delete allow 49214:49215/tcp")
 
     def test_3_doctor_finds_that_the_vm_can_move_but_not_return(self):
-        report = on("srv1", quick_start(3))
+        report = on("srv1", quick_start("nemuri doctor"))
         print(report)
         self.assertRegex(report, r"(?m)^vm1 +srv2 +(warning|precopy)")
         self.assertRegex(report, r"warning \(way_back\): vm1 -> srv1")
@@ -98,7 +98,7 @@ class Room(Story):
         type(self).common_cpu = "; ".join(re.findall("(?m)^ +(virt-xml .*)", report))
 
     def test_3_then_host_model_moves_both_ways_and_host_passthrough_stays(self):
-        on("srv1", quick_start(4))
+        on("srv1", quick_start("dry-run off"))
         self.forget_controller()
         room("guest", "srv2", "vm4", "--cpu", "host-model")
         self.said(actor="vm", name="vm4", to="running")

@@ -46,10 +46,10 @@ def soon(condition, what, limit=LONG):
     return until(lambda: condition() or time.sleep(5), limit, what)
 
 
-def quick_start(block):
-    """The commands of this block of the README, from 1."""
+def quick_start(words):
+    """The commands of the README's block that has these words."""
     section = pathlib.Path(REPO, "README.md").read_text(encoding="utf-8").split("## Quick start")[1]
-    return re.findall(r"```sh\n(.*?)```", section, re.S)[block - 1]
+    return next(block for block in re.findall(r"```sh\n(.*?)```", section, re.S) if words in block)
 
 
 def make_packages(folder):

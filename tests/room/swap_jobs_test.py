@@ -42,7 +42,7 @@ class SwapJobs(SwapIsSetUp, Story):
         configure("memory_reserve", "1360MiB")  # so two guests of 1 GiB fit only with swap
         configure("cold_after", "5m")
         on("srv1", "nemuri inhibit srv2 --what sleep")
-        on("srv1", quick_start(4))
+        on("srv1", quick_start("dry-run off"))
         self.forget_controller()
         for host in HOSTS:
             self.said(actor="host", name=host, to="awake")

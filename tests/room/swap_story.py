@@ -35,7 +35,7 @@ class SwapIsSetUp:
 
     def test_1_the_hosts_join(self):
         agent = "apt install ./build/packages/nemuri-agent.deb"
-        together(lambda: on("srv1", quick_start(1) + agent), lambda: on("srv2", agent))
+        together(lambda: on("srv1", quick_start("apt install") + agent), lambda: on("srv2", agent))
         on("srv1", "echo secret >bmc; nemuri init --bmc-user admin --bmc-password-file bmc")
         on("srv1", "systemctl set-property nemuri CPUWeight=5000")  # or its Redis misses answers while libvirt works
         on("srv1", "cd /etc/nemuri; cat >>conf.yaml; sed -i '/^redis:/a\\  lease: 30s' conf.yaml", input=SETTINGS)

@@ -40,7 +40,7 @@ class Swap(SwapIsSetUp, Story):
     def test_4_they_share_a_host_and_the_other_one_sleeps(self):
         # zswap would keep all pages of these guests in RAM, because they compress so well.
         on("srv1", "echo 0 >/sys/module/zswap/parameters/enabled")
-        on("srv1", quick_start(4))
+        on("srv1", quick_start("dry-run off"))
         self.forget_controller()
         drain = self.said(name="srv2", text="is emptied step by step")
         moved = self.said(drain, actor="vm", name="vm3", text="migrated to srv1")
