@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Hosts without S3, and guests with disks: a night and a morning, a power cut, and a crash."""
+"""Hosts without S3, and guests with disks: a night and a morning, a power cut, and two crashes."""
 import pathlib
 import re
 import signal
@@ -30,6 +30,7 @@ class Servers(PoolTest):
         self.morning()
         self.power_cut()
         self.crash_and_start_elsewhere()
+        self.crash_without_autostart()
 
     def night(self):
         self.run_pool(self.settings(power={"wake_test": {"mode": "required", "sleep": "2s"}}))
@@ -90,6 +91,24 @@ class Servers(PoolTest):
                           if host["name"] == self.server), 30, "its autostart is over")
         self.runs_once("vm0", "h1")
         self.assertEqual(self.tail.find(text="will be started", after=mark), [])
+        self.replay()
+
+    def crash_without_autostart(self):
+        def lost():
+            return [alert["name"] for alert in self.controller.status()["alerts"] if alert["alert"] == "lost"]
+
+        self.controller.command("start", "vm1")
+        self.runs_once("vm1", "h1")
+        self.wait(actor="migration", name="vm1", to="complete", after=self.migrate("vm1", self.server))
+        self.wait(actor="vm", name="vm1", to="running", text=f"migrated to {self.server}")
+        mark = self.tail.mark()
+        self.lab("crash", self.server)
+        self.lab("wake", self.server)
+        self.wait(actor="vm", name="vm1", text="type `nemuri start vm1`", after=mark)
+        until(lambda: "vm1" in lost(), 180, "vm1 has the alert `lost`")
+        self.controller.command("start", "vm1")
+        self.runs_once("vm1", self.server)
+        until(lambda: "vm1" not in lost(), 30, "the start has ended the alert")
         self.replay()
 
 
