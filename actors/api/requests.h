@@ -63,7 +63,7 @@ struct GetProgress {
 };
 
 /// All that the controller knows.
-struct State {
+struct PoolSnapshot {
   static constexpr auto kKind = "state"sv;
   reactor::Instant t{};    ///< on the controller's own clock
   std::string snapshot{};  ///< as in the journal; its content may change with each release
@@ -75,7 +75,7 @@ struct State {
 /// Asks for the controller's state, from which `nemuri plan` makes its picture. Changes nothing.
 struct GetState {
   static constexpr auto kKind = "state"sv;
-  using Answer = State;
+  using Answer = PoolSnapshot;
   static void fields(auto&, auto&) {}
 };
 

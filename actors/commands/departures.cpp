@@ -3,6 +3,7 @@
 #include <fmt/ranges.h>
 
 #include "actors/base/text.h"
+#include "actors/pool/blockers.h"
 #include "actors/pool/inhibited.h"
 
 namespace actors::commands {
@@ -16,6 +17,8 @@ std::string why_vm_stays(const Context& context, const VmId& id) {
     const auto why = vm.waits(context.now);
     return why ? to_text(*why) : std::string{name_of(vm.state())};
   }
+  if (const auto why = why_none_leaves(context.pool, vm.host())) return to_text(*why);
+  if (const auto why = why_source_keeps(context.pool, id)) return to_text(*why);
   const Inhibitor* held = keeps_in_place(context.pool, id, Motive::evacuation);
   return held && held->is_deliberate() ? to_text(held->reason()) : "";
 }

@@ -113,7 +113,7 @@ Accepted rehearse_maintenance(const Context& context, const std::vector<HostId>&
   if (context.pool.settings.dry_run)
     lines.emplace_back(
         "The pool is in a dry run, so no VM moves before `nemuri pool dry-run off`.");
-  lines.emplace_back("Nothing was changed.");
+  lines.emplace_back("Nothing was changed. A target is checked in full only before each move.");
   return out;
 }
 

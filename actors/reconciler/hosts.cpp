@@ -101,7 +101,10 @@ void Hosts::configure(const input::HostRecords& records) {
     tell(id, [&](HostActor& actor) { actor.configure(turn(), config); });
     host.actor.set_rejections(turn(), {}, host_tried_again);
     host.reserve = false;
-    if (!host.position && !host.copies->all.empty() && !pool_.settings.dry_run)
+    const auto is_at_risk = [&](const VmId& vm) {
+      return !pool_.settings.dry_run || pool_.inventory.at(vm).copies.size() > 1;
+    };
+    if (!host.position && std::ranges::any_of(host.copies->all, is_at_risk))
       host.actor.report(turn(), {removed_in_use, {std::ssize(host.copies->all)}});
     if (!added) continue;
     host.admission = Admission{id};

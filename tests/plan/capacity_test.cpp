@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include "tests/plan/pools.h"
+#include "tools/sim/plan/cpu_needs.h"
 
 namespace {
 
@@ -53,7 +54,7 @@ TEST_CASE("capacity: all VMs that are said to fit do start, and hardly more") {
       RealPool real{kPool};
       real.run(age);
       const Picture picture = real.picture();
-      const std::int64_t said = room_for(picture, {1, {gib << 20}}, levels_of(picture).peak).vms();
+      const std::int64_t said = room_for(picture, {1, {gib << 20}}).vms();
       const std::int64_t started = create_until_refused(real, {gib << 20});
       CHECK(said <= started);
       CHECK(said * 10 >= started * 9);
@@ -64,11 +65,11 @@ TEST_CASE("capacity: CPU limits the count, and a spare for a failed host lowers 
   RealPool real{kPool, {{"conf.dry_run", "true"}}};
   real.run(2min);
   const Picture picture = real.picture();
-  const Level peak = levels_of(picture).peak;
-  const Room wide = room_for(picture, {64, {1 << 20}}, peak);
-  CHECK(wide.vms() == (136'000 * 85 / 100 - peak.load_of(picture).count) / wide.cpu_of_each.count);
+  const actors::Mcores peak = cpu_needs_of(picture).front().peak;
+  const Room wide = room_for(picture, {64, {1 << 20}});
+  CHECK(wide.vms() == (136'000 * 85 / 100 - peak.count) / wide.cpu_of_each.count);
   CHECK(wide.by_memory > wide.vms());
-  const Room room = room_for(picture, {1, {8 << 20}}, peak);
+  const Room room = room_for(picture, {1, {8 << 20}});
   REQUIRE(room.with_spare);
   CHECK(room.vms() - *room.with_spare >= 128 / 8 - 4);  // small VMs can use the gaps of four hosts
   CHECK(*room.with_spare > 0);
@@ -80,7 +81,7 @@ TEST_CASE("capacity: the loss of a host is fatal if memory, CPU or a rule is in 
     RealPool real{kPool, changes};
     real.run(2min);
     const Picture picture = real.picture();
-    return fatal_losses(picture, levels_of(picture).usual);
+    return fatal_losses(picture);
   };
   CHECK(fatal({}).empty());
   CHECK(fatal({{"hosts.old{n}.cpu_generation", "1"},
@@ -99,13 +100,62 @@ TEST_CASE("capacity: the loss of a host is fatal if memory, CPU or a rule is in 
   CHECK(by_cpu[0].lacks_cpu() > actors::Mcores{});
 }
 
+TEST_CASE("capacity: new VMs get the rules of their example") {
+  RealPool real{
+      kPool, {{"conf.dry_run", "true"}, {"conf.rules", "[{vms: [small0, small1], at_most: 1}]"}}};
+  real.run(2min);
+  const Picture picture = real.picture();
+  const auto& example = *std::ranges::find(picture.scenario.vms, "small0", &sim::VmModel::name);
+  const Room room = room_for(picture, {1, {1 << 20}, example});
+  CHECK(room.vms() == 3);
+  CHECK(room.with_spare == 2);
+}
+
+TEST_CASE("capacity: only the cores count that a VM can get") {
+  RealPool real{kPool,
+                {{"conf.dry_run", "true"},
+                 {"vms.large{n}.on", "[\"new{n}\"]"},
+                 {"vms.large{n}.memory", "2GiB"},
+                 {"vms.large{n}.load", "[{at: 0s, cpu: 800%}]"}}};
+  real.run(2min);
+  Picture picture = real.picture();
+  const auto without_new0 = [](Picture copy) { return retire(copy, {{"new0"}}); };
+  REQUIRE(without_new0(picture).is_survived());
+
+  SUBCASE("its CPU model keeps it on two hosts") {
+    for (std::size_t place = 0; place < picture.barriers.size(); ++place)
+      if (picture.scenario.vms[place].name.starts_with("large"))
+        picture.barriers[place] = {{Tie::cpu_model, "", false, {{"old0"}, {"old1"}, {"old2"}}}};
+    const Loss loss = without_new0(picture);
+    CHECK(loss.confined_to == std::vector<actors::HostId>{{"new1"}});
+    CHECK(loss.lacks_cpu() == actors::Mcores{5 * 8'000 - 32'000 * 85 / 100});
+  }
+  SUBCASE("no other host is large enough") {
+    for (sim::HostModel& host : picture.scenario.hosts)
+      if (host.plan.name.text != "new0") host.capacity = {7'000};
+    CHECK(without_new0(picture).stranded.at(0).why.contains("too few cores"));
+  }
+}
+
+TEST_CASE("capacity: a host that has fallen silent gets no VMs") {
+  RealPool real{kPool + "faults: [{kind: agent_silent, host: new1, at: 2m, until: 1h}]",
+                {{"conf.dry_run", "true"}}};
+  real.run(1min);
+  const std::int64_t before = room_for(real.picture(), {1, {70 << 20}}).vms();
+  real.run(5min);
+  Picture picture = real.picture();
+  CHECK(before == 2);
+  CHECK(room_for(picture, {1, {70 << 20}}).vms() == 1);
+  CHECK_FALSE(retire(picture, {{"new0"}, {"old0"}, {"old1"}}).is_survived());
+}
+
 TEST_CASE("capacity: hosts can retire if and only if a maintenance empties them") {
   for (const auto& [hosts, expected] : std::vector<std::pair<std::vector<actors::HostId>, bool>>{
            {{{"new0"}, {"old1"}}, true}, {{{"new0"}, {"new1"}, {"old0"}}, false}}) {
     RealPool real{kPool};
     real.run(2min);
     Picture picture = real.picture();
-    CHECK(retire(picture, hosts, levels_of(picture).usual).is_survived() == expected);
+    CHECK(retire(picture, hosts).is_survived() == expected);
     CHECK(picture.scenario.hosts.size() == (expected ? 3 : 5));
     REQUIRE(real.simulation.command(actors::api::Maintenance{{}, hosts}).ok());
     real.run(30min);

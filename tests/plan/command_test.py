@@ -91,7 +91,8 @@ class Plan(WithHosts):
         self.assertEqual((sleepers(idle), idle["projection"]["watched_ms"]), (2, 86400000))
         self.assertIn("has no load for 4 VMs", idle["warnings"][0])
         self.assertEqual(sleepers(self.answer(*hosts, "--loads", loads("95"))), 1)
-        unclear = self.plan(*hosts, "--loads", self.file("cores.csv", "time,vm00\n08:00,0.2\n08:05,1.5\n"))
+        cores = "time,vm00,vm01,vm02\n08:00,0.2,1,7\n08:05,1.5,2,3\n"  # vm02 has had more vCPUs
+        unclear = self.plan(*hosts, "--loads", self.file("cores.csv", cores))
         self.assertEqual(unclear.returncode, 2)
         self.assertIn("give --unit", unclear.stderr)
 

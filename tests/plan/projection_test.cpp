@@ -2,6 +2,7 @@
 #include "tools/sim/plan/projection.h"
 
 #include "tests/plan/pools.h"
+#include "tools/sim/plan/cpu_needs.h"
 #include "tools/sim/plan/remedies.h"
 
 namespace {
@@ -87,7 +88,7 @@ TEST_CASE("levels: a short watch gives a wide range of loads, and a day gives it
   levels = levels_of(picture);
   CHECK(levels.quiet.load_of(picture).count == 42 * 200);
   CHECK(levels.busy.load_of(picture).count == 42 * 800);
-  CHECK(levels.peak.load_of(picture).count == 42 * 1'800);
+  CHECK(cpu_needs_of(picture).front().peak.count == 42 * 1'800);
 }
 
 }  // namespace

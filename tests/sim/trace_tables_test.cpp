@@ -27,6 +27,8 @@ TEST_CASE("table: all forms of the same loads give the same trace") {
            "\xef\xbb\xbfZeit;web;db\r04.01.2027 08:00;10;50\r04.01.2027 08:05;20,5 %;60\r;;\r",
            "\tweb\tdb\n1/4/2027 11:55 AM\t10\t50\n1/4/2027 12:00 PM\t20.5\t60\n",
            "time,web,db,\n23:55,10,50,\n00:00,20.5,60,\n",
+           "CPU in March,,\n,,\nTime,web,db\n8:00,10,50\n8:05,20.5,60\n",
+           "# Exported by Ann, at 9\nTime;web;db\n8:00;10;50\n8:05;20,5;60\n",
            "minute,web,db\n0,10,50\n5,20.5,60\n",
            "Time,web,db\n2027-01-04T09:05:00.000+01:00,20.5,60\n2027-01-04T08:00:00Z,10,50\n",
            "Time,\"cpu{job=\"\"kvm\"\", "
@@ -44,6 +46,10 @@ TEST_CASE("table: all forms of the same loads give the same trace") {
     CAPTURE(std::string{text});
     CHECK(table(text) == "300 s: web 10 20.5; db 50 60");
   }
+}
+
+TEST_CASE("table: the line of a fault counts the titles, too") {
+  CHECK(table("CPU\n\nTime,web\n8:00,10\n8:05,x\n").starts_with("f:5: column 2 is 'x'"));
 }
 
 TEST_CASE("table: a header or a time does not become a VM, and a VM does not become a time") {

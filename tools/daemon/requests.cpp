@@ -128,11 +128,11 @@ Result<api::RebootStatus> Requests::serve(const api::GetReboot& /*request*/) con
   return actors::commands::reboot_status(context());
 }
 
-Result<api::State> Requests::serve(const api::GetState& /*request*/) const {
+Result<api::PoolSnapshot> Requests::serve(const api::GetState& /*request*/) const {
   const actors::Reconciler& reconciler = controller_.reconciler();
   if (!reconciler.synced())
     return reactor::Error{reactor::Errc::busy, "the controller still looks for the hosts"};
-  return api::State{loop_.now(), reconciler.snapshot()};
+  return api::PoolSnapshot{loop_.now(), reconciler.snapshot()};
 }
 
 Result<api::Progress> Requests::serve(const api::GetProgress& request) {

@@ -39,7 +39,7 @@ class Requests {
   reactor::Result<api::Explanation> serve(const api::Explain& request) const;
   reactor::Result<api::RebootStatus> serve(const api::GetReboot& request) const;
   reactor::Result<api::Progress> serve(const api::GetProgress& request);
-  reactor::Result<api::State> serve(const api::GetState& request) const;
+  reactor::Result<api::PoolSnapshot> serve(const api::GetState& request) const;
   template <std::derived_from<api::Command> Command>
   reactor::Result<api::Progress> serve(const Command& request);
   template <class Command>

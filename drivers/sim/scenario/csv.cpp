@@ -16,7 +16,6 @@ using Take = std::function<std::optional<std::string>(const CsvRecord&)>;
 
 // A file with semicolons or tabs may have decimal commas, so commas count last.
 unsigned char separator_of(std::string_view text) {
-  text.remove_prefix(std::min(text.find_first_not_of("\r\n"), text.size()));
   bool is_quoted = false;
   for (const char letter : text.substr(0, text.find_first_of("\r\n"))) {
     if (letter == '"') is_quoted = !is_quoted;
@@ -32,10 +31,31 @@ std::size_t line_length(std::string_view text) {
   return std::min(length + (text.substr(length).starts_with("\r\n") ? 2 : 1), text.size());
 }
 
+// A title, a comment or Excel's hint "sep=;" has text only in its first cell.
+bool is_above_table(std::string_view line) {
+  const std::string_view filled = line.substr(0, line.find_last_not_of(",;\t \r\n") + 1);
+  return line.starts_with("# ") || filled.find_first_of(",;\t") == filled.npos;
+}
+
+// Removes the lines above the table, and returns their number. If no table follows, they all stay.
+std::size_t skip_to_table(std::string_view& text) {
+  std::size_t lines = 0;
+  for (std::string_view rest = text; !rest.empty(); ++lines) {
+    const std::size_t length = line_length(rest);
+    if (!is_above_table(rest.substr(0, length))) {
+      text = rest;
+      return lines;
+    }
+    rest.remove_prefix(length);
+  }
+  return 0;
+}
+
 class RecordParser {
  public:
-  RecordParser(unsigned char separator, std::size_t max, const Take& take)
-      : left_(max), take_(take) {
+  RecordParser(unsigned char separator, std::size_t skipped_lines, std::size_t max,
+               const Take& take)
+      : left_(max), take_(take), line_(skipped_lines) {
     csv_init(&parser_, 0);
     csv_set_delim(&parser_, separator);
   }
@@ -82,8 +102,7 @@ class RecordParser {
       cells_.push_back(std::string_view{text_}.substr(begin, end - begin));
       begin = end;
     }
-    const bool names_separator = text_ == "sep=";  // a hint for Excel, which Grafana writes
-    if (!text_.empty() && !names_separator && !is_done()) {
+    if (!text_.empty() && !is_done()) {
       --left_;
       if (auto wrong = take_({begins_at_, cells_})) fault_ = {begins_at_, *std::move(wrong)};
     }
@@ -95,7 +114,7 @@ class RecordParser {
   csv_parser parser_{};
   std::size_t left_;  ///< records that are still wanted
   const Take& take_;
-  std::size_t line_ = 0;
+  std::size_t line_;
   std::size_t begins_at_ = 0;      ///< the first line of the open record; 0: none is open
   std::string text_;               ///< the cells of the open record, one after the other
   std::vector<std::size_t> ends_;  ///< of each of them in `text_`
@@ -114,7 +133,8 @@ std::optional<CsvFault> read_csv(std::string_view text, std::size_t max, const T
           std::max(std::ranges::count(text, '\n'), std::ranges::count(text, '\r'))) > kMaxLines)
     return CsvFault{0, "has more than 10 000 000 lines"};
   if (text.starts_with(kByteOrderMark)) text.remove_prefix(kByteOrderMark.size());
-  RecordParser parser{separator_of(text), max, take};
+  const std::size_t skipped = skip_to_table(text);
+  RecordParser parser{separator_of(text), skipped, max, take};
   while (!text.empty() && !parser.is_done()) {
     const std::size_t length = line_length(text);
     parser.add_line(text.substr(0, length));

@@ -23,7 +23,8 @@ struct CsvFault {
 inline constexpr std::size_t kAllRecords = SIZE_MAX;
 
 /// Passes the first `max` records to `take`, until that returns a fault. Skips records in which all
-/// cells are empty. The first line decides whether commas, semicolons or tabs separate the cells.
+/// cells are empty, and titles above the table. Its first line decides whether commas, semicolons
+/// or tabs separate the cells.
 std::optional<CsvFault> read_csv(
     std::string_view text, std::size_t max,
     const std::function<std::optional<std::string>(const CsvRecord&)>& take);

@@ -271,21 +271,24 @@ reactor::Result<Trace> read_trace(std::string_view text, TraceFormat format,
 reactor::Result<LoadUnit> unit_of(const Trace& trace, LoadUnit given,
                                   const std::function<std::int64_t(const TraceRow&)>& vcpus_of,
                                   std::string_view option) {
-  const auto too_high_for = [&](LoadUnit unit) {
-    return std::ranges::find_if(trace.rows, [&](const TraceRow& row) {
-      return vcpus_of(row) > 0 && is_too_high(row, unit, vcpus_of(row));
-    });
-  };
   const std::string advice = fmt::format(
       "give {} as percent (100 is the whole VM), share (1 is the whole VM), cores, or core_percent "
       "(100 is one core)",
       option);
   const LoadUnit unit = given != LoadUnit::automatic ? given : trace.unit;
-  if (unit == LoadUnit::automatic && too_high_for(LoadUnit::cores) == trace.rows.end())
+  const auto is_used = [&](const TraceRow& row) { return vcpus_of(row) > 0; };
+  const auto is_no_cores = [&](const TraceRow& row) {
+    return is_used(row) && is_too_high(row, LoadUnit::cores, vcpus_of(row));
+  };
+  // A few VMs prove nothing, because they may have had more vCPUs then.
+  if (unit == LoadUnit::automatic && std::ranges::count_if(trace.rows, is_no_cores) * 2 <=
+                                         std::ranges::count_if(trace.rows, is_used))
     return error_of(trace.file,
                     {0, "its loads are so low that they may be percent or cores; " + advice});
   const LoadUnit chosen = unit == LoadUnit::automatic ? LoadUnit::percent : unit;
-  const auto row = too_high_for(chosen);
+  const auto row = std::ranges::find_if(trace.rows, [&](const TraceRow& one) {
+    return is_used(one) && is_too_high(one, chosen, vcpus_of(one));
+  });
   if (row == trace.rows.end()) return chosen;
   return error_of(trace.file,
                   {row->peak.line,

@@ -6,21 +6,25 @@
 
 #include "actors/base/text.h"
 #include "tools/cli/plan/words.h"
+#include "tools/sim/plan/cpu_needs.h"
 
 namespace tools::cli {
 
 namespace {
 
 std::string about_load(const PlanSource& source, const planning::Levels& levels) {
-  const auto cores = [&](const planning::Level& level) {
-    return fmt::format("{:.1f}", static_cast<double>(level.load_of(source.picture).count) / 1'000);
+  const auto cores = [](actors::Mcores load) {
+    return fmt::format("{:.1f}", static_cast<double>(load.count) / 1'000);
   };
+  const std::string unit =
+      source.unit ? fmt::format(" The unit of the file is {}.", actors::name_of(*source.unit)) : "";
   const bool has_half_hours = source.loads == LoadSource::history &&
                               source.picture.watched > actors::kSlot * actors::kRecentSlots;
   return fmt::format(
       "Load: the VMs that run now stay as they are, and over a year they use between {} and {} "
-      "cores on average. The highest load that was seen is {} cores.{}",
-      cores(levels.quiet), cores(levels.busy), cores(levels.peak),
+      "cores on average. The highest load that was seen is {} cores.{}{}",
+      cores(levels.quiet.load_of(source.picture)), cores(levels.busy.load_of(source.picture)),
+      cores(planning::cpu_needs_of(source.picture).front().peak), unit,
       has_half_hours
           ? " Each half hour before the last three hours counts with its busiest five minutes."
           : "");

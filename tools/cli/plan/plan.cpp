@@ -155,8 +155,8 @@ class Planner {
       has_changed = true;
     }
     if (const auto hosts = hosts_called(without); !without.empty() && is_usable(hosts)) {
-      const planning::Loss loss = retire(picture_, hosts.value(), levels_.peak);
-      answer_.without = retirement_of(loss);
+      const planning::Loss loss = retire(picture_, hosts.value());
+      answer_.without = retirement_of(source_, loss);
       answer_.replies.insert(answer_.replies.begin(), answer_.without->text);
       has_changed |= loss.stranded.empty();
     }
@@ -166,10 +166,10 @@ class Planner {
   void count_new_vms(const SizeOption& option) {
     const auto size = size_of_new_vm(picture_, option);
     if (!is_usable(size)) return;
-    const planning::Room room = room_for(picture_, size.value(), levels_.peak);
+    const planning::Room room = room_for(picture_, size.value());
     answer_.fit = {size.value().vcpus, size.value().memory, room.vms(),
                    room.by_memory,     room.by_cpu,         room.with_spare};
-    answer_.replies.push_back(reply_on_room(*answer_.fit, room));
+    answer_.replies.push_back(reply_on_room(*answer_.fit, room, size.value().example.has_value()));
   }
 
   void project() {
@@ -183,9 +183,9 @@ class Planner {
       answer_.replies.push_back(reply_on_change(*answer_.unchanged, answer_.projection));
     for (const planning::Gain& gain : gains_of(picture_, levels_.usual, usual))
       answer_.obstacles.push_back(obstacle_of(source_, gain));
-    for (const planning::Loss& loss : fatal_losses(picture_, levels_.peak))
+    for (const planning::Loss& loss : fatal_losses(picture_))
       answer_.fatal_losses.push_back(fatal_loss_of(loss));
-    answer_.survival = survival_of(picture_, answer_);
+    answer_.survival = survival_of(source_, answer_);
     answer_.assumptions = assumptions_of(source_, levels_, answer_);
   }
 

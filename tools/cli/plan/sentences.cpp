@@ -114,10 +114,44 @@ HostLoss facts_of(const planning::Loss& loss) {
   return out;
 }
 
+std::string names_of(const std::vector<actors::HostId>& hosts) {
+  std::vector<std::string> names(hosts.size());
+  std::ranges::transform(hosts, names.begin(), &actors::HostId::text);
+  return and_list(names);
+}
+
 std::string cpu_of(const planning::Loss& loss) {
+  const std::string peak = actors::cores_text(loss.peak_load),
+                    admitted = actors::cores_text(loss.admitted_cpu);
+  if (!loss.confined_to.empty())
+    return fmt::format(
+        "The VMs that could then run only on {} have used up to {} cores, and nemuri admits {} "
+        "there.",
+        names_of(loss.confined_to), peak, admitted);
   return fmt::format(
-      "The highest load that was seen is {} cores, and nemuri admits {} on the other hosts.",
-      actors::cores_text(loss.peak_load), actors::cores_text(loss.admitted_cpu));
+      "The highest load that was seen is {} cores, and nemuri admits {} on the other hosts.", peak,
+      admitted);
+}
+
+std::string duty_sentences(const PlanSource& source, const auto& is_meant) {
+  std::string out;
+  for (const auto& [host, duties] : source.duties)
+    if (is_meant(host))
+      out += fmt::format(" Other machines also need {}: {}.", host.text, actors::clean(duties));
+  return out;
+}
+
+// What these hosts have besides VMs that run.
+std::string rest_of(const PlanSource& source, const std::vector<actors::HostId>& hosts) {
+  if (!source.has_joined)
+    return " VMs that are shut off, and services such as NFS, are not counted.";
+  const auto is_meant = [&](const auto& host) { return std::ranges::contains(hosts, host); };
+  std::string out = duty_sentences(source, is_meant);
+  for (const auto& [host, vms] : source.shut_off)
+    if (is_meant(host))
+      out += fmt::format(" {} also has {} that {} shut off.", host.text, counted(vms, "VM"),
+                         vms == 1 ? "is" : "are");
+  return out;
 }
 
 // "2 VMs would find no other host: a and b. For a: why."
@@ -131,12 +165,6 @@ std::string trouble_of(const planning::Loss& loss) {
   return fmt::format("{} would find no other host: {}. For {}, the cause is: {}.",
                      counted(std::ssize(loss.stranded), "VM"), some_names(facts_of(loss).stranded),
                      actors::as_name(first.vm), cause);
-}
-
-std::string names_of(const std::vector<actors::HostId>& hosts) {
-  std::vector<std::string> names(hosts.size());
-  std::ranges::transform(hosts, names.begin(), &actors::HostId::text);
-  return and_list(names);
 }
 
 std::string at_most(std::int64_t vms) {
@@ -179,31 +207,40 @@ HostLoss fatal_loss_of(const planning::Loss& loss) {
   return out;
 }
 
-std::string survival_of(const planning::Picture& picture, const PlanAnswer& answer) {
+std::string survival_of(const PlanSource& source, const PlanAnswer& answer) {
   if (!answer.fatal_losses.empty())
     return fmt::format("The pool does not survive the loss of {} of its {}:",
                        answer.fatal_losses.size(), counted(std::ssize(answer.hosts), "host"));
-  const bool needs_boot = picture.scenario.settings.power.failover_hosts == 0 &&
+  const bool needs_boot = source.picture.scenario.settings.power.failover_hosts == 0 &&
                           answer.projection.fewest_awake < answer.projection.hosts;
-  return std::string{
-             "The pool survives the loss of any one host: its VMs can start on the others."} +
-         (needs_boot ? " A host that sleeps may have to boot first, unless you set "
-                       "`power.failover_hosts: 1`."
-                     : "");
+  const std::string duties = duty_sentences(source, [&](const actors::HostId& host) {
+    return std::ranges::contains(answer.hosts, host, &PlannedHost::name);
+  });
+  return fmt::format(
+      "{}{}{}",
+      duties.empty()
+          ? "The pool survives the loss of any one host: its VMs can start on the others."
+          : "The VMs of any one host have room on the others.",
+      duties,
+      needs_boot ? " A host that sleeps may have to boot first, unless you set "
+                   "`power.failover_hosts: 1`."
+                 : "");
 }
 
-HostLoss retirement_of(const planning::Loss& loss) {
+HostLoss retirement_of(const PlanSource& source, const planning::Loss& loss) {
   HostLoss out = facts_of(loss);
-  const std::string hosts = names_of(loss.hosts);
-  if (out.fits)
-    out.text =
-        fmt::format("Yes, you can retire {}: all VMs find another host. {}", hosts, cpu_of(loss));
-  else
+  const std::string hosts = names_of(loss.hosts), rest = rest_of(source, loss.hosts);
+  if (!out.fits)
     out.text = fmt::format("No, you cannot retire {} yet: {}", hosts, trouble_of(loss));
+  else if (source.has_joined && !rest.empty())
+    out.text = fmt::format("The VMs that run fit without {}. {}{}", hosts, cpu_of(loss), rest);
+  else
+    out.text = fmt::format("Yes, you can retire {}: all VMs find another host. {}{}", hosts,
+                           cpu_of(loss), rest);
   return out;
 }
 
-std::string reply_on_room(const MoreVms& fit, const planning::Room& room) {
+std::string reply_on_room(const MoreVms& fit, const planning::Room& room, bool has_example) {
   const std::string size =
       fmt::format("with {} and {}", counted(fit.vcpus, "vCPU"), gib_text(fit.memory));
   std::string out = fit.count == 0
@@ -217,7 +254,7 @@ std::string reply_on_room(const MoreVms& fit, const planning::Room& room) {
     out += fmt::format(" CPU is the limit, {}; the memory would hold {}.", load,
                        at_most(fit.by_memory));
   else if (fit.count < planning::Room::kMaxVms)
-    out += " Memory is the limit.";
+    out += has_example ? " The limit is memory, or a rule for that VM." : " Memory is the limit.";
   if (fit.with_spare && fit.count > 0)
     out += fmt::format(" With up to {} of them, the pool still survives the loss of any one host.",
                        daemon::grouped(*fit.with_spare));

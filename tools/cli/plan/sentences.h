@@ -13,9 +13,9 @@ std::vector<std::string> summary_of(const PlanSource& source, const PlanAnswer& 
 Obstacle obstacle_of(const PlanSource& source, const planning::Gain& gain);
 
 HostLoss fatal_loss_of(const planning::Loss& loss);
-std::string survival_of(const planning::Picture& picture, const PlanAnswer& answer);
-HostLoss retirement_of(const planning::Loss& loss);
-std::string reply_on_room(const MoreVms& fit, const planning::Room& room);
+std::string survival_of(const PlanSource& source, const PlanAnswer& answer);
+HostLoss retirement_of(const PlanSource& source, const planning::Loss& loss);
+std::string reply_on_room(const MoreVms& fit, const planning::Room& room, bool has_example);
 /// Compares the pool with and without the hosts that the options add or remove.
 std::string reply_on_change(const planning::Projection& before, const planning::Projection& after);
 

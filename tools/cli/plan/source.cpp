@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 
 #include "actors/base/json.h"
-#include "drivers/sim/scenario/trace.h"
+#include "actors/pool/vm_lookup.h"
 #include "tools/cli/plan/surveyed_pool.h"
 #include "tools/cli/plan/words.h"
 #include "tools/cli/socket_client.h"
@@ -59,9 +59,18 @@ void note_hosts(const actors::Pool& pool, PlanSource& out) {
     if (!std::ranges::contains(copied, host))
       out.warnings.push_back(fmt::format("{} is left out, because it is {}.", host->name().text,
                                          name_of(host->actor.state())));
+    else if (out.picture.closed_hosts.contains(host->name()))
+      out.warnings.push_back(
+          fmt::format("{} takes no VMs now, and its own count as they were last seen. `nemuri "
+                      "status` says why.",
+                      host->name().text));
     else if (host->actor.in_maintenance())
       out.in_maintenance.push_back(host->name().text);
+    if (const std::string duties = host->actor.duties(); !duties.empty())
+      out.duties.emplace(host->name(), duties);
   }
+  for (const actors::InactiveVm& vm : inactive_vms(pool))
+    ++out.shut_off[vm.host];
 }
 
 drivers::EnergySettings energy_settings_of(const PoolAddress& given) {
@@ -166,6 +175,7 @@ Result<reactor::Unit> give_loads(const Trace& trace, const PlanOptions& options,
     load = {*trace.every, load.full, usual};
     names_of_lacking.push_back(vm->name);
   }
+  std::ranges::sort(names_of_lacking);
   if (!lacking.empty())
     into.warnings.push_back(
         fmt::format("{} has no load for {}, which get the average of the others: {}.",
@@ -173,6 +183,7 @@ Result<reactor::Unit> give_loads(const Trace& trace, const PlanOptions& options,
                     some_names(names_of_lacking)));
   into.picture.watched = *trace.every * static_cast<std::int64_t>(trace.length());
   into.loads = LoadSource::file;
+  into.unit = unit.value();
   return reactor::Unit{};
 }
 

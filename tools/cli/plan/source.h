@@ -2,6 +2,7 @@
 #pragma once
 
 #include "drivers/settings.h"
+#include "drivers/sim/scenario/trace.h"
 #include "tools/cli/plan/plan.h"
 #include "tools/sim/plan/picture.h"
 
@@ -15,7 +16,10 @@ struct PlanSource {
   LoadSource loads = LoadSource::watch;
   drivers::EnergySettings energy{};  ///< only its price and its CO2 count
   std::string common_model{};        ///< a CPU model that all hosts can run; empty: none is known
+  std::optional<drivers::sim::LoadUnit> unit{};  ///< of the file with the loads
   std::vector<std::string> in_maintenance{};
+  std::map<actors::HostId, std::string> duties{};     ///< what other machines need of a host
+  std::map<actors::HostId, std::int64_t> shut_off{};  ///< the number of such VMs on a host
   /// Only before the join: the folders of the disks, each with its number of disks.
   std::map<std::string, std::int64_t> shared_folders{}, local_folders{};
   std::vector<std::string> warnings{};  ///< sentences about what is missing

@@ -160,8 +160,8 @@ Result<std::string> add_new_host(planning::Picture& picture, const SizeOption& s
   return text;
 }
 
-Result<planning::VmSize> size_of_new_vm(const planning::Picture& picture, const SizeOption& size) {
-  planning::VmSize out;
+Result<planning::NewVm> size_of_new_vm(const planning::Picture& picture, const SizeOption& size) {
+  planning::NewVm out;
   if (!size.like.empty()) {
     const auto like =
         std::ranges::find(picture.scenario.vms, size.like, &drivers::sim::VmModel::name);
@@ -169,7 +169,7 @@ Result<planning::VmSize> size_of_new_vm(const planning::Picture& picture, const 
       return Error{Errc::refused, "--fit: no VM that runs is called " +
                                       actors::in_quotes(size.like) +
                                       "; give a size like vcpus=4,memory=8GiB"};
-    out = {like->vcpus, like->memory};
+    out = {like->vcpus, like->memory, *like};
   }
   if (size.cores > 0) out.vcpus = size.cores;
   if (size.memory > actors::Kib{}) out.memory = size.memory;

@@ -65,6 +65,10 @@ Barrier& barrier_for(Barriers& all, Tie tie, const std::string& why) {
 
 }  // namespace
 
+bool is_barred(const Barriers& barriers, const actors::HostId& host) {
+  return std::ranges::any_of(barriers, [&](const Barrier& one) { return one.bars(host); });
+}
+
 // obstacle() is fast, but returns only the first cause. The others matter as soon as that is gone.
 Barriers barriers_of(const actors::Pool& real, const actors::VmId& id,
                      const std::vector<const actors::Host*>& hosts) {
@@ -96,9 +100,7 @@ std::optional<std::string> BarrierRules::label_for(const Barriers& barriers,
                                                    const std::vector<actors::HostId>& hosts) {
   std::vector<std::string> able;
   for (const actors::HostId& host : hosts)
-    if (host == home ||
-        std::ranges::none_of(barriers, [&](const Barrier& one) { return one.bars(host); }))
-      able.push_back(host.text);
+    if (host == home || !is_barred(barriers, host)) able.push_back(host.text);
   if (able.size() == hosts.size()) return std::nullopt;
   auto rule = std::ranges::find(rules_, able, &actors::VmRule::hosts);
   if (rule == rules_.end())

@@ -26,8 +26,9 @@ struct Barrier {
 
   bool bars(const actors::HostId& host) const { return bars_all || hosts.contains(host); }
 };
-/// At most one for each Tie.
 using Barriers = std::vector<Barrier>;
+
+bool is_barred(const Barriers& barriers, const actors::HostId& host);
 
 /// What the preflight has against moves of the VM to these hosts.
 Barriers barriers_of(const actors::Pool& real, const actors::VmId& id,

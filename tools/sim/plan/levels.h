@@ -21,7 +21,6 @@ struct Levels {
   Level usual;  ///< the period whose load is nearest to the average
   /// The average load of a year probably lies between these two.
   Level quiet, busy;
-  Level peak;  ///< the period with the highest load
 };
 Levels levels_of(const Picture& picture);
 

@@ -1,5 +1,7 @@
 #include "tools/sim/plan/picture.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 
 #include "actors/pool/blockers.h"
@@ -24,6 +26,29 @@ std::optional<Barrier> lasting_pin(const actors::Pool& real, const actors::VmId&
       if (one.what == actors::Inhibit::all && one.is_deliberate() && !one.until)
         return Barrier{Tie::left_alone, "it is " + to_text(one.reason()), true};
   return std::nullopt;
+}
+
+bool is_closed(const actors::Host& host) {
+  return !is_usable(host.actor.state()) || host.actor.quarantined_until();
+}
+
+// A new controller can ask a host that sleeps about a CPU only after its next wake.
+bool may_lack_cpu(const actors::Pool& real, const actors::VmId& id, const actors::Host& host) {
+  const auto move = real.move_to(host, id);
+  const actors::Host& home = real.hosts.at(real.vms.at(id).actor.host());
+  return host.actor.state() != actors::HostState::awake && move && move->cpu && !move->fit &&
+         cpu_kind_of(host.info()) != cpu_kind_of(home.info());
+}
+
+// What speaks against the host now, beyond the preflight. Empty: nothing.
+std::string present_doubt(const actors::Pool& real, const actors::VmId& id,
+                          const actors::Host& host) {
+  const std::string& name = host.name().text;
+  if (is_closed(host)) return name + " takes no VMs now";
+  if (const auto* no = host.actor.rejections().against(id, real.vms.at(id).attachments.backends))
+    return no->why;
+  if (!may_lack_cpu(real, id, host)) return {};
+  return fmt::format("it is not known whether its CPU fits {0}; type `nemuri wake {0}`", name);
 }
 
 // A guest keeps what it has needed on earlier days in RAM, too.
@@ -61,10 +86,15 @@ Picture picture_of(reactor::Instant now, const actors::Pool& real, const LoadRec
     out.scenario.hosts[static_cast<std::size_t>(home - hosts.begin())].asleep = false;
     Barriers& barriers = out.barriers.emplace_back(experiments::barriers_of(real, id, hosts));
     if (const auto pin = lasting_pin(real, id)) barriers.push_back(*pin);
+    for (const actors::Host* host : hosts)
+      if (std::string why = present_doubt(real, id, *host); !why.empty())
+        barriers.push_back({Tie::other, std::move(why), false, {host->name()}});
   }
   out.host_records = experiments::host_records_of(real);
-  for (const actors::Host* host : hosts)
+  for (const actors::Host* host : hosts) {
     if (has_default_watts(*host)) out.guessed_watts.insert(host->name());
+    if (is_closed(*host)) out.closed_hosts.insert(host->name());
+  }
   return out;
 }
 

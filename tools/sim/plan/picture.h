@@ -18,6 +18,7 @@ struct Picture {
   std::vector<Barriers> barriers{};          ///< for each VM of the scenario
   actors::ports::Writes host_records{};      ///< wake times and maintenances
   std::set<actors::HostId> guessed_watts{};  ///< hosts that have only the default watts
+  std::set<actors::HostId> closed_hosts{};   ///< they keep their VMs, but can get no others
   Duration watched{};                        ///< the time that the loads cover
 };
 
