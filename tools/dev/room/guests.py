@@ -18,9 +18,11 @@ WAIT_S = 900
 JVM = "java -Xms400m -Xmx400m -XX:+AlwaysPreTouch -XX:+UseSerialGC -version >/dev/null 2>&1"
 FILL_CACHE = "dd if=/cold of=/dev/null bs=1M status=none"
 
+# QEMU 10 would pulse an HPET's unused interrupt 250 times a second, which takes half of the guest's emulated core.
 DOMAIN = """<domain type='kvm'><name>{name}</name><memory unit='MiB'>{mib}</memory><features><acpi/></features>
 <os><type machine='pc-i440fx-7.2'>hvm</type><kernel>{images}/vmlinux</kernel><initrd>{initrd}</initrd>
 <cmdline>console=ttyS0 quiet no_timer_check mitigations=off</cmdline></os>
+<clock offset='utc'><timer name='hpet' present='no'/></clock>
 <devices><serial type='pty'><log file='{console}' append='off'/></serial><serial type='pty'/>{disk}
 <controller type='usb' model='none'/><memballoon model='virtio'/></devices></domain>"""
 PROGRAMS_DISK = """<disk type='file'><driver name='qemu' type='qcow2' cache='none'/><source file='{overlay}'/>
