@@ -30,7 +30,7 @@ rules:
 
 schedule:
   - {min_hosts: 2}                                      # always
-  - {during: Mon-Fri 07:00-19:00, no_moves: ["db*"]}    # they move only outside office hours
+  - {during: "Mon-Fri 07:00-19:00", no_moves: ["db*"]}  # they move only outside office hours
 
 migration:
   mode: precopy                   # never depend on two hosts; busy guests are slowed down instead

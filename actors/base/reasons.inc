@@ -110,7 +110,7 @@ ROW(may_be_on,
     "{detail}may be on: nemuri tried to wake or suspend it, and it has not answered since; "
     "type `nemuri wake {about}`"),
 ROW(reserve_wanted,
-    "woken as a reserve for new VMs, growing load or a failed host"),
+    "woken as a reserve for new VMs, growing load, a failed host, or `schedule`"),
 ROW(booted_instead,
     "the host booted instead of resuming: it was reset or has lost its power, and its "
     "memory is lost"),
@@ -162,6 +162,8 @@ ROW(partner_stays,
     "keeps {detail} for now: a rule keeps it together with a VM that cannot move at present"),
 ROW(rule_without_vm, "a rule in conf.yaml matches no running VM; check its `vms`: {detail}"),
 ROW(exclude_without_vm, "`exclude` in conf.yaml has {words}, which matches no VM; check its spelling"),
+ROW(schedule_without_vm,
+    "`no_moves` in conf.yaml has {words}, which matches no VM; check its spelling"),
 ROW(bad_proposal,
     "the policy {about} names a VM or host that is not in the pool, so nemuri ignores this "
     "proposal: {detail}"),

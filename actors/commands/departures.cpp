@@ -2,6 +2,8 @@
 
 #include <fmt/ranges.h>
 
+#include <ranges>
+
 #include "actors/base/text.h"
 #include "actors/pool/blockers.h"
 #include "actors/pool/inhibited.h"
@@ -23,6 +25,16 @@ std::string why_vm_stays(const Context& context, const VmId& id) {
   return held && held->is_deliberate() ? to_text(held->reason()) : "";
 }
 
+// Names a filter only if it keeps the VM from a host that has room.
+std::string why_no_place(ClusterView& cluster, const actors::VmView& vm) {
+  for (const HostView& host : cluster.hosts()) {
+    if (&host == vm.host || !host.fits(vm.need(), vm.bindings)) continue;
+    if (const auto why = host.usable ? cluster.why_not(vm, host) : std::nullopt)
+      return to_text(*why);
+  }
+  return "no host that may take VMs has room for it";
+}
+
 }  // namespace
 
 Departures departures_from(const Context& context, ClusterView& cluster, const Host& host) {
@@ -41,7 +53,7 @@ Departures departures_from(const Context& context, ClusterView& cluster, const H
     const bool is_on_its_way = !vm.vm->actor.target().text.empty();
     HostView* to = is_on_its_way ? vm.host : cluster.place(vm, Partners::follow);
     if (!to) {
-      stays("no other host has room for it, can run it, and has a QEMU that is as new");
+      stays(why_no_place(cluster, vm));
       continue;
     }
     if (!is_on_its_way) cluster.move(vm, *to, Motive::evacuation, {});
@@ -59,9 +71,7 @@ std::string summary_of(const Departures& departures) {
   std::string out =
       fmt::format("{} VM{} would move, in about {}", count, count == 1 ? "" : "s",
                   age_text(std::chrono::ceil<std::chrono::seconds>(departures.takes)));
-  std::vector<std::string> wakes;
-  for (const HostId& host : departures.wakes)
-    wakes.push_back(host.text);
+  const auto wakes = departures.wakes | std::views::transform(&HostId::text);
   if (!wakes.empty()) out += fmt::format(", after the wake of {}", fmt::join(wakes, ", "));
   return out;
 }

@@ -96,9 +96,13 @@ Accepted end_inhibitors(const Pool& pool, const InhibitorId& id) {
         at_work || one.holder == Holder::schedule || (several && one.holder == Holder::person);
     const bool ends = id.name.empty() ? !needs_name : id.name == one.id.name;
     if (ends) out.inputs.emplace_back(input::InhibitEnded{one.id});
-    out.answer.messages.push_back(
-        (one.what == Inhibit::pause ? "the pause" : as_name(one.id.name)) +
-        (ends ? " has ended" : " stays, unless you name it with --name: " + one.why));
+    if (ends && one.holder == Holder::schedule)
+      out.answer.messages.push_back(
+          "this is lifted until its time is over, but for at most a day: " + one.why);
+    else
+      out.answer.messages.push_back(
+          (one.what == Inhibit::pause ? "the pause" : as_name(one.id.name)) +
+          (ends ? " has ended" : " stays, unless you name it with --name: " + one.why));
   }
   if (out.answer.messages.empty())
     out.answer.messages = {id.name == kPauseName ? "the pool was not paused"

@@ -103,8 +103,8 @@ Decision begin_reboot(const Context& context, input::RebootAsked reboot, bool on
   if (!staying.empty())
     return refusal(
         fmt::format("nothing was done, because these VMs cannot leave; stop them, or leave their "
-                    "hosts out:\n  {}",
-                    fmt::join(staying, "\n  ")));
+                    "hosts out: {}",
+                    fmt::join(staying, "; ")));
   if (only_rehearses) return rehearse_reboot(context, std::move(reboot), out.answer.messages);
   out.inputs.emplace_back(std::move(reboot));
   return out;

@@ -4,6 +4,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <ranges>
 
 namespace actors {
 
@@ -58,6 +59,21 @@ const HostId* meeting_place(const Pool& pool, const VmId& vm, Partners partners,
     if (other != vm && (partners == Partners::stay || there != here)) return &there;
   }
   return nullptr;
+}
+
+// A VM that is shut off counts, too.
+std::vector<std::string> matching_no_vm(const Pool& pool, std::vector<std::string> patterns) {
+  std::erase_if(patterns, [&](const std::string& pattern) {
+    const std::vector one{pattern};
+    const auto runs = [&](const VmId& id) { return is_named(one, id, pool.vms.at(id)); };
+    const auto is_defined = [&](const VmId& id) {
+      return is_named(one, pool.name_of_vm(id), {id.text()});
+    };
+    return std::ranges::any_of(pool.in_state(VmState::unmanaged), runs) ||  // finds most excludes
+           std::ranges::any_of(pool.vms | std::views::keys, runs) ||
+           std::ranges::any_of(pool.inventory.all() | std::views::keys, is_defined);
+  });
+  return patterns;
 }
 
 }  // namespace
@@ -148,25 +164,17 @@ std::optional<std::string> broken_rule(const Pool& pool, const VmId& vm, const P
   return std::nullopt;
 }
 
-std::vector<std::string> unused_rules(const Pool& pool) {
-  std::vector<std::string> out;
+std::vector<Reason> names_without_vm(const Pool& pool) {
+  std::vector<Reason> out;
+  for (std::string& name : matching_no_vm(pool, pool.settings.excluded))
+    out.push_back({.code = ReasonCode::exclude_without_vm, .detail = std::move(name)});
   for (const Group& group : pool.rules.all())
-    if (group.vms.empty()) out.push_back(fmt::format("{}", fmt::join(group.rule.vms, ", ")));
-  return out;
-}
-
-std::vector<std::string> unused_excludes(const Pool& pool) {
-  std::vector<std::string> out = pool.settings.excluded;
-  const auto drop_matches = [&](const auto& matches) {
-    std::erase_if(out, [&](const std::string& pattern) { return matches(std::vector{pattern}); });
-  };
-  for (const VmId& id : pool.in_state(VmState::unmanaged))  // usually these are all
-    drop_matches([&](const auto& one) { return is_named(one, id, pool.vms.at(id)); });
-  if (out.empty()) return out;
-  for (const auto& vm : pool.inventory.all())
-    drop_matches([&](const auto& one) {
-      return is_named(one, pool.name_of_vm(vm.first), {vm.first.text()});
-    });
+    if (group.vms.empty())
+      out.push_back({.code = ReasonCode::rule_without_vm,
+                     .detail = fmt::format("{}", fmt::join(group.rule.vms, ", "))});
+  for (const ScheduleEntry& entry : pool.settings.schedule)
+    for (std::string& name : matching_no_vm(pool, entry.no_moves))
+      out.push_back({.code = ReasonCode::schedule_without_vm, .detail = std::move(name)});
   return out;
 }
 

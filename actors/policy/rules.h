@@ -38,9 +38,7 @@ bool must_join(const Pool& pool, const VmId& vm, const Planned& planned);
 /// more VMs of a group than a rule allows, the first ones may stay.
 std::optional<std::string> broken_rule(const Pool& pool, const VmId& vm,
                                        const Planned& planned = {});
-/// Finds the rules that match no VM. Returns the `vms` patterns of each, as text.
-std::vector<std::string> unused_rules(const Pool& pool);
-/// The entries of `exclude` that match no VM, running or shut off.
-std::vector<std::string> unused_excludes(const Pool& pool);
+/// A warning for each entry of `exclude`, each rule and each name of `no_moves` that matches no VM.
+std::vector<Reason> names_without_vm(const Pool& pool);
 
 }  // namespace actors

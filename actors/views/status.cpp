@@ -237,11 +237,9 @@ api::InhibitorStatus inhibitor_status(Instant now, const Pool& pool, const Inhib
 }
 
 std::vector<std::string> warnings_of(Instant now, const Pool& pool) {
-  std::vector<std::string> out = unused_excludes(pool);
-  for (std::string& one : out)
-    one = to_text({.code = ReasonCode::exclude_without_vm, .detail = one});
-  for (const std::string& names : unused_rules(pool))
-    out.push_back(to_text({.code = ReasonCode::rule_without_vm, .detail = names}));
+  std::vector<std::string> out;
+  std::ranges::transform(names_without_vm(pool), std::back_inserter(out),
+                         [](const Reason& why) { return to_text(why); });
   for (const Host* host : pool.in_order()) {
     const auto& info = host->actor.info();
     const bool acts = pool.settings.power.on_failure != OnFailure::alert;

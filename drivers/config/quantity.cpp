@@ -1,5 +1,7 @@
 #include "drivers/config/quantity.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <array>
 #include <charconv>
@@ -104,7 +106,8 @@ std::string show_quantity(std::int64_t number, Measure measure) {
   for (const Unit& unit : all)
     if (number != 0 && number % unit.factor == 0)
       return std::to_string(number / unit.factor) + std::string{unit.suffix};
-  return std::to_string(number) + std::string{all.back().suffix};
+  const double part = static_cast<double>(number) / static_cast<double>(all.back().factor);
+  return fmt::format("{}{}", part, all.back().suffix);  // such as 0.05%
 }
 
 std::string_view expected(Measure measure) {

@@ -130,6 +130,7 @@ TEST_CASE("typos: an `exclude` that matches no VM is reported once, and the stat
   Settings settings = pool_of(0, 2);
   settings.excluded = {"bb", "a", "off"};
   settings.rules = {{.vms = {"dbb*"}, .at_most = 1}};
+  settings.schedule = {{.no_moves = {"b", "erpp"}}};
   World world{settings};
   world.add("a", "s1");
   world.add("b", "s1");
@@ -137,7 +138,8 @@ TEST_CASE("typos: an `exclude` that matches no VM is reported once, and the stat
   world.run(2min);
   CHECK(world.count(settings.pool, ReasonCode::exclude_without_vm) == 1);
   const auto warnings = status_of(world.now(), world.reconciler()).warnings;
-  REQUIRE(warnings.size() == 2);
+  REQUIRE(warnings.size() == 3);
+  CHECK(warnings[2].contains("erpp"));
   CHECK(warnings[1].contains("dbb*"));
   CHECK(warnings[0].contains("\"bb\""));
 }

@@ -24,6 +24,8 @@ TEST_CASE("quantity: each measure: read in every unit, shown in the largest that
                                 {Measure::kibibytes, "512MiB", 512 * 1024, "512MiB"},
                                 {Measure::mebibytes_per_second, "2GiB/s", 2048, "2GiB/s"},
                                 {Measure::mebibytes_per_second, "unlimited", 0, "unlimited"},
+                                {Measure::microcores, "31.80%", 318'000, "31.8%"},
+                                {Measure::microcores, "0.0001%", 1, "0.0001%"},
                                 {Measure::count, "17", 17, "17"}};
   for (const Case& one : cases) {
     CAPTURE(one.text);

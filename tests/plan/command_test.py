@@ -53,7 +53,8 @@ class Plan(WithHosts):
         self.assertEqual(gains(local)[0], (["shared_storage"], 2))
         self.assertEqual(len(local["fatal_losses"]), 4)
         self.assertEqual(sleepers(self.answer(*self.pool(**disks), "--shared", "/srv/vms/")), 2)
-        self.assertEqual(sleepers(self.answer(*self.pool(**disks), "--shared", "/srv/vm")), 0)
+        typo = self.plan("--json", *self.pool(**disks), "--shared", "/srv/vm")
+        self.assertEqual((typo.returncode, sleepers(json.loads(typo.stdout))), (1, 0))
         self.assertEqual(sleepers(self.answer(*self.pool(storage_pool("/srv/vms", "netfs"), **disks))), 2)
         everywhere = [f"vm{n}{m}.qcow2" for n in range(4) for m in range(5)]
         self.assertEqual(sleepers(self.answer(*self.pool(storage_pool("/srv/vms", volumes=everywhere), **disks))), 2)
@@ -77,9 +78,24 @@ class Plan(WithHosts):
         self.assertEqual(len(self.answer(*hosts, *too_many)["without"]["stranded"]), 5)
         replaced = self.answer(*hosts, *too_many, "--add-host", "cores=64,memory=128GiB")
         self.assertEqual([host["name"] for host in replaced["hosts"]], ["srv3", "added"])
+        self.assertEqual([host["vms_now"] for host in replaced["hosts"]], [5, 0])
         self.assertEqual(replaced["unchanged"]["hosts"], 4)
+        self.assertIn("no host \"svr1\"", self.plan(*hosts, "--set", "power.never_sleep=[svr1]").stdout)
         fit = self.answer(*hosts, "--fit", "vcpus=1,memory=20GiB")["fit"]
         self.assertEqual((fit["count"], fit["by_memory"]), (8, 8))
+
+    def test_a_host_can_retire_if_the_largest_vms_move_first(self):
+        hosts = [self.host("old", *(vm(f"small{n}", 2) for n in range(8)), vm("large", 40)),
+                 self.host("wide", vm("stays", 20)), self.host("narrow", gib=20)]
+        self.assertTrue(self.answer(*hosts, "--without", "ol*")["without"]["fits"])
+
+    def test_the_energy_with_all_hosts_awake_is_that_of_the_average_load(self):
+        lines = [f"{hour}:00,{100 * (8 <= hour < 18)},{'' if hour else 50}" for hour in range(24)]
+        loads = self.file("office.csv", "\n".join(["time,day,gone", *lines]))
+        answer = self.answer(self.host("srv", vm("day", vcpus=24), vm("gone", vcpus=1)), "--loads", loads,
+                             "--unit", "percent", "--watts", "100W,420W")
+        self.assertAlmostEqual(answer["projection"]["all_awake_j"] / KWH, (100 + 10 * 10) * 8.76, delta=20)
+        self.assertIn("count as idle at these times: gone", answer["warnings"][0])
 
     def test_loads_from_a_file(self):
         def loads(percent):

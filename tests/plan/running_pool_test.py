@@ -18,7 +18,7 @@ link: {bandwidth_mb_s: 115}
 hosts: [{name: "srv{n}", count: 3, cores: 8, memory: 32GiB}]
 vms:
   - {name: "web{n}", count: 4, on: [srv0, srv1], memory: 2GiB, load: [{at: 0s, cpu: 10%}]}
-  - {name: db, on: srv2, memory: 2GiB, labels: [manage=no], load: [{at: 0s, cpu: 10%}]}
+  - {name: db, on: srv2, memory: 2GiB, labels: [manage=no], load: [{at: 0s, cpu: 31.8%}]}
 """
 
 
@@ -51,6 +51,9 @@ class RunningPool(WithSimulation):
         self.assertEqual([host["sleeps"] for host in answer["hosts"]], [True, True, False])
         self.assertEqual((answer["fit"]["count"], answer["fatal_losses"]), (38, []))  # of 40, one in twenty is held back
         self.assertRegex(self.typed("plan", "--without", "srv1").stdout, "^Yes, you can retire srv1")
+        copy = os.path.join(self.folder.name, "copy")
+        self.typed("plan", "--scenario", copy)
+        subprocess.run([NEMURI, "sim", copy, "--set", "length=1m", "--no-journal"], check=True, capture_output=True)
 
     def dry_runs_change_nothing(self):
         empties = self.typed("maintenance", "srv0", "srv1", "--dry-run")

@@ -50,10 +50,11 @@ std::string saving_sentence(const planning::Projection& projection,
     out += fmt::format(", {}{}", range_of(*least.cents, *most.cents, kCents), most.currency);
   if (least.co2_g && most.co2_g)
     out += fmt::format(", and {} kg of CO2", range_of(*least.co2_g, *most.co2_g, kGrams));
-  return out +
-         fmt::format(". That is {} to {} % of the energy with all hosts awake, which is about {}.",
-                     projection.least_saved_pct, projection.most_saved_pct,
-                     kwh_text(projection.all_awake_j));
+  return out + fmt::format(". {} {} to {} % of the energy with all hosts awake, which is about {}.",
+                           projection.guesses_watts ? "If the guessed watts are right, it saves"
+                                                    : "That is",
+                           projection.least_saved_pct, projection.most_saved_pct,
+                           kwh_text(projection.all_awake_j));
 }
 
 std::string projection_text(const planning::Projection& projection,

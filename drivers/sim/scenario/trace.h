@@ -46,6 +46,7 @@ struct TraceRow {
   actors::Kib memory{};    ///< 0: the format does not say
   std::vector<float> values{};
   Peak peak{};
+  std::size_t idle_by_default = 0;  ///< steps that are 0 only because the file has no value
 };
 
 struct Trace {

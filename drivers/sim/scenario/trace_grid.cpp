@@ -127,6 +127,7 @@ void fill_gaps(Trace& trace) {
         continue;
       }
       if (has_any[i]) ++missed;
+      if (missed > kMissedSteps) ++row.idle_by_default;
       row.values[i] = missed > kMissedSteps ? 0 : last;
     }
   }

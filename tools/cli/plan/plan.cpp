@@ -84,7 +84,6 @@ std::vector<PlannedHost> planned_hosts(const Picture& picture, const planning::P
                          model.power.awake.back(), picture.guessed_watts.contains(name));
     host.sleeps = then.asleep.contains(name);
     for (std::size_t place = 0; place < picture.scenario.vms.size(); ++place) {
-      if (picture.scenario.vms[place].on == name) ++host.vms_now;
       if (then.of_vms[place] != name) continue;
       ++host.vms;
       host.memory_of_vms += picture.scenario.vms[place].memory;
@@ -104,6 +103,9 @@ class Planner {
     set_rates(options);
     for (const WattsOption& watts : questions.watts)
       is_usable(correct_watts(picture_, watts));
+    check_names(options);
+    for (const drivers::sim::VmModel& vm : picture_.scenario.vms)
+      ++vms_now_[vm.on];
     change_hosts(questions.new_hosts, options.without);
     if (questions.new_vm) count_new_vms(*questions.new_vm);
     project();
@@ -130,15 +132,22 @@ class Planner {
     energy.co2_g = options.co2_g.value_or(energy.co2_g > 0 ? energy.co2_g : kAssumedCo2Grams);
   }
 
-  Result<std::vector<actors::HostId>> hosts_called(const std::vector<std::string>& names) const {
-    std::vector<actors::HostId> out;
-    for (const std::string& name : std::set(names.begin(), names.end())) {
-      const auto is_it = [&](const auto& host) { return host.plan.name.text == name; };
-      if (std::ranges::none_of(picture_.scenario.hosts, is_it))
-        return Error{Errc::refused, "--without: " + no_such_host(picture_, name)};
-      out.push_back({name});
-    }
-    if (out.size() < picture_.scenario.hosts.size()) return out;
+  // conf.yaml may name a host that is left out, so only --set is checked.
+  void check_names(const PlanOptions& options) {
+    const auto sets_never_sleep = [](const auto& one) {
+      return one.starts_with("power.never_sleep=");
+    };
+    if (std::ranges::any_of(options.set, sets_never_sleep))
+      is_usable(hosts_called(picture_, picture_.scenario.settings.power.never_sleep,
+                             "--set power.never_sleep"));
+    for (const std::string& name : source_.unused_shared)
+      is_usable(Result<Unit>{
+          Error{Errc::refused, "--shared: no VM has a disk in " + actors::in_quotes(name)}});
+  }
+
+  Result<std::vector<actors::HostId>> hosts_to_retire(const std::vector<std::string>& names) const {
+    auto out = hosts_called(picture_, names, "--without");
+    if (!out.ok() || out.value().size() < picture_.scenario.hosts.size()) return out;
     return Error{Errc::refused, "--without: no host would be left"};
   }
 
@@ -154,7 +163,7 @@ class Planner {
       answer_.replies.push_back("The pool gets the host " + added.value() + '.');
       has_changed = true;
     }
-    if (const auto hosts = hosts_called(without); !without.empty() && is_usable(hosts)) {
+    if (const auto hosts = hosts_to_retire(without); !without.empty() && is_usable(hosts)) {
       const planning::Loss loss = retire(picture_, hosts.value());
       answer_.without = retirement_of(source_, loss);
       answer_.replies.insert(answer_.replies.begin(), answer_.without->text);
@@ -178,6 +187,8 @@ class Planner {
     answer_.least_saved = daemon::cost_of(answer_.projection.least_saved_j, source_.energy);
     answer_.most_saved = daemon::cost_of(answer_.projection.most_saved_j, source_.energy);
     answer_.hosts = planned_hosts(picture_, usual.placement);
+    for (PlannedHost& host : answer_.hosts)
+      host.vms_now = vms_now_[host.name];
     answer_.summary = summary_of(source_, answer_, levels_.usual);
     if (answer_.unchanged)
       answer_.replies.push_back(reply_on_change(*answer_.unchanged, answer_.projection));
@@ -192,6 +203,7 @@ class Planner {
   PlanSource source_;
   Picture& picture_;
   const planning::Levels levels_;
+  std::map<actors::HostId, std::int64_t> vms_now_;  ///< before --without moves them
   PlanAnswer answer_;
   bool has_ignored_an_option_ = false;
 };

@@ -237,6 +237,8 @@ HostLoss retirement_of(const PlanSource& source, const planning::Loss& loss) {
   else
     out.text = fmt::format("Yes, you can retire {}: all VMs find another host. {}{}", hosts,
                            cpu_of(loss), rest);
+  if (out.fits && loss.is_tight)
+    out.text += " Memory is tight, so move the largest VMs first, with `nemuri migrate`.";
   return out;
 }
 

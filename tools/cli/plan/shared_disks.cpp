@@ -30,6 +30,11 @@ bool holds(const SeenStoragePool& pool, const std::string& path) {
   return is_within(path, pool.path);
 }
 
+bool is_named_by(const std::string& name, const WatchedHost& host, const std::string& path) {
+  const auto is_its_pool = [&](const auto& pool) { return pool.name == name && holds(pool, path); };
+  return is_within(path, name) || std::ranges::any_of(host.objects.storage_pools, is_its_pool);
+}
+
 bool lists(const WatchedHost& host, const std::filesystem::path& file) {
   return std::ranges::any_of(host.objects.storage_pools, [&](const SeenStoragePool& pool) {
     return pool.path == file.parent_path() && pool.volumes.contains(file.filename());
@@ -76,12 +81,22 @@ std::optional<std::string> SharedDisks::path_of(const WatchedHost& host,
 
 bool SharedDisks::is_shared(const WatchedHost& host, const std::string& path) const {
   const auto is_shared_pool = [&](const SeenStoragePool& pool) {
-    return (has_shared_type(pool) || std::ranges::contains(named_, pool.name)) && holds(pool, path);
+    return has_shared_type(pool) && holds(pool, path);
   };
   return std::ranges::any_of(named_,
-                             [&](const std::string& one) { return is_within(path, one); }) ||
+                             [&](const auto& one) { return is_named_by(one, host, path); }) ||
          std::ranges::any_of(host.objects.storage_pools, is_shared_pool) ||
          listed_elsewhere_.contains(std::filesystem::path{path}.parent_path());
+}
+
+std::vector<std::string> names_without_disk(const std::vector<WatchedHost>& hosts,
+                                            std::vector<std::string> named) {
+  for (const WatchedHost& host : hosts)
+    for (const auto& [vm, disks] : host.resources)
+      for (const actors::ports::Resource& disk : disks)
+        if (const auto path = SharedDisks::path_of(host, disk))
+          std::erase_if(named, [&](const auto& one) { return is_named_by(one, host, *path); });
+  return named;
 }
 
 }  // namespace tools::cli

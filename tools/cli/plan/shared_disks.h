@@ -21,4 +21,8 @@ class SharedDisks {
   std::set<std::string> listed_elsewhere_;  ///< folders whose disks other hosts list, too
 };
 
+/// Those of these folders, devices or storage pools in which no VM has a disk.
+std::vector<std::string> names_without_disk(const std::vector<WatchedHost>& hosts,
+                                            std::vector<std::string> named);
+
 }  // namespace tools::cli

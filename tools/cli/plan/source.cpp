@@ -4,6 +4,7 @@
 
 #include "actors/base/json.h"
 #include "actors/pool/vm_lookup.h"
+#include "tools/cli/plan/shared_disks.h"
 #include "tools/cli/plan/surveyed_pool.h"
 #include "tools/cli/plan/words.h"
 #include "tools/cli/socket_client.h"
@@ -49,6 +50,7 @@ Result<PlanSource> survey_hosts(const PlanOptions& options) {
   out.common_model = survey.common_model;
   out.shared_folders = std::move(seen.shared_folders);
   out.local_folders = std::move(seen.local_folders);
+  out.unused_shared = names_without_disk(survey.hosts, options.shared);
   out.warnings = std::move(warnings);
   return out;
 }
@@ -164,7 +166,9 @@ Result<reactor::Unit> give_loads(const Trace& trace, const PlanOptions& options,
       trace, given, [&](const TraceRow& row) { return vcpus.contains(&row) ? vcpus.at(&row) : 0; },
       "--unit");
   if (!unit.ok()) return unit.error();
+  std::vector<std::string> with_gaps;
   for (drivers::sim::VmModel* vm : known) {
+    if (row_of(*vm)->idle_by_default * 10 > trace.length()) with_gaps.push_back(vm->name);
     auto& load = std::get<drivers::sim::LoadTrace>(vm->load);
     load = {*trace.every, load.full, per_mille_of(*row_of(*vm), unit.value(), vm->vcpus)};
   }
@@ -175,6 +179,11 @@ Result<reactor::Unit> give_loads(const Trace& trace, const PlanOptions& options,
     load = {*trace.every, load.full, usual};
     names_of_lacking.push_back(vm->name);
   }
+  std::ranges::sort(with_gaps);
+  if (!with_gaps.empty())
+    into.warnings.push_back(fmt::format(
+        "{} lacks over a tenth of the values of {}, which count as idle at these times: {}.",
+        actors::clean(options.loads), counted(std::ssize(with_gaps), "VM"), some_names(with_gaps)));
   std::ranges::sort(names_of_lacking);
   if (!lacking.empty())
     into.warnings.push_back(

@@ -22,7 +22,8 @@ struct PlanSource {
   std::map<actors::HostId, std::int64_t> shut_off{};  ///< the number of such VMs on a host
   /// Only before the join: the folders of the disks, each with its number of disks.
   std::map<std::string, std::int64_t> shared_folders{}, local_folders{};
-  std::vector<std::string> warnings{};  ///< sentences about what is missing
+  std::vector<std::string> unused_shared{};  ///< the values of --shared that hold no disk
+  std::vector<std::string> warnings{};       ///< sentences about what is missing
 };
 
 /// Checks `--set` without the hosts, and so without the rules that name them.

@@ -104,21 +104,35 @@ Result<SizeOption> parse_new_vm(const std::string& text) {
       out);
 }
 
+Result<std::vector<actors::HostId>> hosts_called(const planning::Picture& picture,
+                                                 const std::vector<std::string>& patterns,
+                                                 std::string_view option) {
+  std::set<actors::HostId> out;
+  for (const std::string& pattern : patterns) {
+    auto named = picture.scenario.hosts | std::views::filter([&](const HostModel& host) {
+                   return actors::is_named({pattern}, host.plan.name.text, host.plan.labels);
+                 });
+    if (named.empty())
+      return Error{Errc::refused, fmt::format("{}: {}", option, no_such_host(picture, pattern))};
+    for (const HostModel& host : named)
+      out.insert(host.plan.name);
+  }
+  return std::vector(out.begin(), out.end());
+}
+
 // The default for a host that is off fits a server with a BMC, and may be above a small machine's
 // idle power.
 Result<reactor::Unit> correct_watts(planning::Picture& picture, const WattsOption& given) {
-  bool has_matched = false;
-  for (const HostModel& host : picture.scenario.hosts) {
-    if (!actors::is_named({given.hosts}, host.plan.name.text, host.plan.labels)) continue;
-    has_matched = true;
-    const auto asleep = [&](std::int64_t usual) {
-      return given.off_mw.value_or(std::min(usual, given.idle_mw / 5));
-    };
-    set_watts(picture, host.plan.name,
-              {given.idle_mw, given.full_mw, asleep(host.power.asleep), asleep(host.power.off)});
-  }
-  if (has_matched) return reactor::Unit{};
-  return Error{Errc::refused, "--watts: " + no_such_host(picture, given.hosts)};
+  const auto named = hosts_called(picture, {given.hosts}, "--watts");
+  if (!named.ok()) return named.error();
+  const auto asleep = [&](std::int64_t usual) {
+    return given.off_mw.value_or(std::min(usual, given.idle_mw / 5));
+  };
+  for (const HostModel& host : picture.scenario.hosts)
+    if (std::ranges::contains(named.value(), host.plan.name))
+      set_watts(picture, host.plan.name,
+                {given.idle_mw, given.full_mw, asleep(host.power.asleep), asleep(host.power.off)});
+  return reactor::Unit{};
 }
 
 // Without a name, the new host is like the one with the most memory, which is probably the newest.

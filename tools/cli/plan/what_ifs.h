@@ -26,6 +26,10 @@ reactor::Result<WattsOption> parse_watts(const std::string& text);
 reactor::Result<SizeOption> parse_new_host(const std::string& text);
 reactor::Result<SizeOption> parse_new_vm(const std::string& text);
 
+/// The hosts that these names, labels or patterns mean. Each must mean at least one.
+reactor::Result<std::vector<actors::HostId>> hosts_called(const planning::Picture& picture,
+                                                          const std::vector<std::string>& patterns,
+                                                          std::string_view option);
 reactor::Result<reactor::Unit> correct_watts(planning::Picture& picture, const WattsOption& watts);
 /// Returns the new host for people: "new1, with 32 cores and 256 GiB like srv3".
 reactor::Result<std::string> add_new_host(planning::Picture& picture, const SizeOption& size);

@@ -56,8 +56,8 @@ class StillPool {
   const CpuNeed& need_of_all() const { return needs_.front(); }
   std::size_t place_of(const actors::VmId& vm) const { return places_.at(vm); }
 
-  /// Takes the hosts out of the view, and gives their VMs to others. They go in the order of their
-  /// UUIDs, as in a maintenance. `more_load` is that of VMs which the picture lacks.
+  /// Takes the hosts out of the view, and gives their VMs to others. They go in the order of a
+  /// maintenance, or else the largest first. `more_load` is that of VMs which the picture lacks.
   Loss lose(ClusterView& cluster, const std::vector<HostId>& hosts, Mcores more_load = {}) const {
     Loss out{hosts};
     actors::VmViews vms;
@@ -66,13 +66,13 @@ class StillPool {
       host.usable = false;
       vms.append_range(cluster.vms_on(host));
     }
-    for (actors::VmView* vm : vms) {
-      if (HostView* to = cluster.place(*vm, actors::Partners::follow))
-        cluster.move(*vm, *to, actors::Motive::evacuation, {});
-      else
-        out.stranded.push_back({vm->vm->name, why_stranded(cluster, *vm)});
+    const std::size_t before = cluster.steps();
+    if (!place_all(cluster, vms).empty()) {
+      cluster.undo(before);
+      std::ranges::stable_sort(vms, std::ranges::greater{}, &actors::VmView::memory);
+      out.stranded = place_all(cluster, vms);
+      out.is_tight = true;
     }
-    std::ranges::sort(out.stranded, {}, &Loss::Stranded::vm);
     out.peak_load = need_of_all().peak + more_load;
     out.admitted_cpu = admitted_cpu(cluster, need_of_all().hosts);
     for (const CpuNeed& need : needs_ | std::views::drop(1))
@@ -89,6 +89,18 @@ class StillPool {
       host.asleep = false;
     for (sim::VmModel& vm : out.vms)
       vm.load = std::vector<sim::LoadStep>{};
+    return out;
+  }
+
+  std::vector<Loss::Stranded> place_all(ClusterView& cluster, const actors::VmViews& vms) const {
+    std::vector<Loss::Stranded> out;
+    for (actors::VmView* vm : vms) {
+      if (HostView* to = cluster.place(*vm, actors::Partners::follow))
+        cluster.move(*vm, *to, actors::Motive::evacuation, {});
+      else
+        out.push_back({vm->vm->name, why_stranded(cluster, *vm)});
+    }
+    std::ranges::sort(out, {}, &Loss::Stranded::vm);
     return out;
   }
 

@@ -14,6 +14,7 @@ struct Loss {
   };
   std::vector<actors::HostId> hosts{};
   std::vector<Stranded> stranded{};  ///< the VMs that find no other host
+  bool is_tight = false;             ///< the VMs fit at best if the largest ones go first
   /// If VMs that can run only on these other hosts lack the most CPU, the next two are about them.
   std::vector<actors::HostId> confined_to{};
   actors::Mcores peak_load{};     ///< of the VMs

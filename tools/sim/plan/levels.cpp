@@ -70,7 +70,7 @@ Levels levels_of(const Picture& picture) {
   const auto [low, quiet] = periods[tenth];
   const auto [high, busy] = periods[periods.size() - 1 - tenth];
   const auto distance = [&](const auto& period) { return std::abs(period.first - average); };
-  Levels out{std::ranges::min(periods, {}, distance).second, quiet, busy};
+  Levels out{{0, length}, std::ranges::min(periods, {}, distance).second, quiet, busy};
   const double uncertainty = uncertainty_of(picture.watched);
   if (low > 0) out.quiet.factor = std::min(average / uncertainty / low, 1.0);
   if (high > 0) out.busy.factor = std::max(average * uncertainty / high, 1.0);

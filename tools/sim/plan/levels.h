@@ -18,7 +18,8 @@ struct Level {
 };
 
 struct Levels {
-  Level usual;  ///< the period whose load is nearest to the average
+  Level average;  ///< the whole time
+  Level usual;    ///< the period whose load is nearest to the average
   /// The average load of a year probably lies between these two.
   Level quiet, busy;
 };

@@ -27,7 +27,7 @@ Projection project(const Picture& picture, const Levels& levels, const Settled& 
                  .hosts = std::ssize(picture.scenario.hosts),
                  .usually_awake = awake_in(picture, usual),
                  .fewest_awake = awake_in(picture, usual),
-                 .all_awake_j = joules_of_year(usual.all_awake),
+                 .all_awake_j = joules_of_year(power_with_all_awake(picture, levels.average)),
                  .guesses_watts = !picture.guessed_watts.empty()};
   for (const Settled& one : all) {
     out.fewest_awake = std::min(out.fewest_awake, awake_in(picture, one));

@@ -147,9 +147,13 @@ Placement real_placement(const Picture& picture) {
   return out;
 }
 
+actors::Milliwatts power_with_all_awake(const Picture& picture, const Level& level) {
+  return power_of(picture, level, {real_placement(picture).of_vms});
+}
+
 // The minimums come in rising order. One that the pool meets anyway needs no run of its own.
 Settled settle(const Picture& picture, const Level& level, const Placement& from) {
-  Settled out{.all_awake = power_of(picture, level, {real_placement(picture).of_vms})};
+  Settled out{.all_awake = power_with_all_awake(picture, level)};
   std::optional<Placement> last;
   for (const auto& [minimum, quarters] : minimums_of_week(picture.scenario.settings)) {
     const bool is_first = !last;

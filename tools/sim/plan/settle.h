@@ -16,8 +16,10 @@ struct Settled {
   Placement placement{};           ///< in the hours in which the schedule demands the fewest hosts
   std::int64_t most_awake = 0;     ///< hosts, in the hours in which it demands most
   actors::Milliwatts power{};      ///< on average over a week
-  actors::Milliwatts all_awake{};  ///< with each VM on its real host
+  actors::Milliwatts all_awake{};  ///< at the same load
 };
+/// With each VM on its real host.
+actors::Milliwatts power_with_all_awake(const Picture& picture, const Level& level);
 /// `from` is where the simulation begins.
 Settled settle(const Picture& picture, const Level& level, const Placement& from);
 
