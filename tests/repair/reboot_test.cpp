@@ -144,7 +144,7 @@ TEST_CASE_FIXTURE(
 
 TEST_CASE_FIXTURE(RebootPool, "reboot: a VM that cannot leave is named before anything begins") {
   run.controller().command(actors::input::MaintenanceAsked{{"h4"}});
-  CHECK(send(RebootAction::begin).contains("\n  b on h1: no other host has room"));
+  CHECK(send(RebootAction::begin).contains(" b on h1: no host that may take VMs has room"));
   CHECK(plan().step == RebootStep::done);
 }
 

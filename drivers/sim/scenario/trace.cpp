@@ -281,7 +281,7 @@ reactor::Result<LoadUnit> unit_of(const Trace& trace, LoadUnit given,
     return is_used(row) && is_too_high(row, LoadUnit::cores, vcpus_of(row));
   };
   // A few VMs prove nothing, because they may have had more vCPUs then.
-  if (unit == LoadUnit::automatic && std::ranges::count_if(trace.rows, is_no_cores) * 2 <=
+  if (unit == LoadUnit::automatic && std::ranges::count_if(trace.rows, is_no_cores) * 2 <
                                          std::ranges::count_if(trace.rows, is_used))
     return error_of(trace.file,
                     {0, "its loads are so low that they may be percent or cores; " + advice});
