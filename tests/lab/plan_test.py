@@ -34,7 +34,8 @@ class Plan(PoolTest):
         self.lab.load("vm1", 0)
         before = self.virsh("h1", "dumpxml", "vm0")
         answer = self.plan_as_nobody("--watch", "10s", "--shared", "/srv/shared")
-        self.assertEqual([(host["name"], host["vms_now"]) for host in answer["hosts"]], [("h1", 1), ("h2", 1), ("h3", 0)])
+        self.assertEqual([(host["name"], host["vms_now"]) for host in answer["hosts"]],
+                         [("h1", 1), ("h2", 1), ("h3", 0)])
         self.assertEqual((answer["projection"]["usually_awake"], answer["warnings"]), (1, []))
         self.assertRegex(answer["summary"][0], r"a load of 0\.[2-8] cores")
         self.assertEqual(self.virsh("h1", "dumpxml", "vm0"), before)
@@ -43,7 +44,8 @@ class Plan(PoolTest):
         self.addCleanup(self.lab, "heal", "h3")
         answer = self.plan_as_nobody("--watch", "2s")
         self.assertIn(self.lab("uri", "h3") + " is left out", answer["warnings"][0])
-        self.assertEqual([(one["remedies"], one["more_asleep"]) for one in answer["obstacles"]], [(["shared_storage"], 1)])
+        self.assertEqual([(one["remedies"], one["more_asleep"]) for one in answer["obstacles"]],
+                         [(["shared_storage"], 1)])
 
     def test_in_a_dry_run_a_host_leaves_with_its_vms(self):
         settings = {"hosts": self.lab.equal_hosts(awake=3), "dry_run": True}

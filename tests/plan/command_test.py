@@ -42,7 +42,8 @@ class Plan(WithHosts):
 
     def test_the_text_begins_with_the_answer_and_names_its_guesses(self):
         text = " ".join(self.plan(*self.pool()).stdout.split())
-        self.assertRegex(text, r"^The 20 VMs with 80 GiB and a load of .* cores need 2 of the 4 hosts\. srv\d and srv\d")
+        self.assertRegex(text,
+                         r"^The 20 VMs with 80 GiB and a load of .* cores need 2 of the 4 hosts\. srv\d and srv\d")
         for words in ("kWh", "EUR", "CO2", "That is a guess", "shows no mounts", "survives the loss of any one host"):
             self.assertIn(words, text)
 
@@ -58,7 +59,8 @@ class Plan(WithHosts):
         self.assertEqual(sleepers(self.answer(*self.pool(storage_pool("/srv/vms", "netfs"), **disks))), 2)
         everywhere = [f"vm{n}{m}.qcow2" for n in range(4) for m in range(5)]
         self.assertEqual(sleepers(self.answer(*self.pool(storage_pool("/srv/vms", volumes=everywhere), **disks))), 2)
-        self.assertEqual(sleepers(self.answer(*self.pool(storage_pool("/srv/vms", volumes=everywhere[:2]), **disks))), 0)
+        old_copies = storage_pool("/srv/vms", volumes=everywhere[:2])
+        self.assertEqual(sleepers(self.answer(*self.pool(old_copies, **disks))), 0)
 
     def test_two_obstacles_that_hide_each_other_are_named_together(self):
         hosts = self.pool(NAT, disk="/var/lib/libvirt/images/{}.qcow2", devices=ON_NAT)
@@ -99,7 +101,8 @@ class Plan(WithHosts):
 
     def test_loads_from_a_file(self):
         def loads(percent):
-            lines = [f"2027-01-04 {hour}:00;vm{n}{m};{percent} %" for hour in range(24) for n in range(4) for m in range(4)]
+            lines = [f"2027-01-04 {hour}:00;vm{n}{m};{percent} %"
+                     for hour in range(24) for n in range(4) for m in range(4)]
             return self.file("loads.csv", "\n".join(["time;vm;value", *lines]))
 
         hosts = self.pool()
@@ -121,7 +124,8 @@ class Plan(WithHosts):
                         f"{self.folder}/out"], check=True, capture_output=True)
         runs = json.loads((self.folder / "out/summary.json").read_text(encoding="utf-8"))["runs"]
         saved = next(run["saved_pct"] for run in runs if run["migration"] == "auto")
-        self.assertTrue(answer["projection"]["least_saved_pct"] <= saved <= answer["projection"]["most_saved_pct"], saved)
+        found = answer["projection"]
+        self.assertTrue(found["least_saved_pct"] <= saved <= found["most_saved_pct"], saved)
         self.assertIn("has a scenario already", self.plan(*hosts, "--scenario", f"{self.folder}/scenario").stderr)
 
     def test_a_host_that_does_not_answer_is_named_and_ctrl_c_gives_the_answer_so_far(self):

@@ -35,7 +35,8 @@ class Range(WithHosts):
             loads = "\n".join(",".join([f"vm{row[0]}", *(str(min(int(value), 1000) / 10)
                                                          for value in row[4 + day * steps:][:steps])]) for row in rows)
             found = self.answer(*uris, *options, "--loads", self.file("day.csv", loads), "--every", f"{step_s}s")
-            least, most = (found["projection"][key] * days / 365 / all_awake for key in ("least_saved_j", "most_saved_j"))
+            least, most = (found["projection"][key] * days / 365 / all_awake
+                           for key in ("least_saved_j", "most_saved_j"))
             print(f"{scenario}, day {day + 1}: {least:.1%} to {most:.1%}; the week: {saved:.1%}", file=sys.stderr)
             with self.subTest(day=day + 1):
                 self.assertTrue(least <= saved <= most)

@@ -42,7 +42,7 @@ TEST_CASE("projection: two minutes of a dry run show where an acting pool is aft
   acting.run(5h);
   CHECK(acting.hosts_awake() == 4);
   CHECK(found.usually_awake == 4);
-  const std::int64_t saved = joules_of_year({2 * (53'000 - 10'000)});
+  const std::int64_t saved = joules_of_year({2L * (53'000 - 10'000)});
   CHECK(found.least_saved_j < saved);
   CHECK(found.most_saved_j > saved);
 }
@@ -70,14 +70,14 @@ TEST_CASE("projection: office hours count for their share of the week, and pin n
   const std::int64_t without = power_with("[{during: '22:00-23:00', no_moves: ['*']}]");
   CHECK(power_with("[{min_hosts: 5}]") - without == doctest::Approx(43'000).epsilon(0.01));
   CHECK(power_with("[{during: '06:00-12:00', min_hosts: 6}]") - without ==
-        doctest::Approx(2 * 43'000 / 4).epsilon(0.01));
+        doctest::Approx(2 * 43'000 / 4.0).epsilon(0.01));
 }
 
 TEST_CASE("levels: a short watch gives a wide range of loads, and a day gives its own") {
   Picture picture = after_two_minutes();
   Levels levels = levels_of(picture);
   CHECK(levels.busy.load_of(picture).count == doctest::Approx(3 * 4'200).epsilon(0.06));
-  CHECK(levels.quiet.load_of(picture).count == doctest::Approx(4'200 / 3).epsilon(0.06));
+  CHECK(levels.quiet.load_of(picture).count == doctest::Approx(4'200 / 3.0).epsilon(0.06));
 
   std::vector<std::int16_t> day(24, 100);
   std::ranges::fill(std::span{day}.subspan(9, 8), 400);

@@ -24,7 +24,8 @@ vms:
 
 class RunningPool(WithSimulation):
     def typed(self, *words):
-        return subprocess.run([NEMURI, *words, "--state-dir", self.state], capture_output=True, text=True, timeout=LIMIT)
+        return subprocess.run([NEMURI, *words, "--state-dir", self.state],
+                              capture_output=True, text=True, timeout=LIMIT)
 
     def offered(self, *words):
         script = f'''nemuri() {{ "$NEMURI" "$@"; }}; . {COMPLETION}
@@ -49,7 +50,7 @@ class RunningPool(WithSimulation):
     def plan_answers(self):
         answer = json.loads(self.typed("plan", "--json", "--fit", "web0").stdout)
         self.assertEqual([host["sleeps"] for host in answer["hosts"]], [True, True, False])
-        self.assertEqual((answer["fit"]["count"], answer["fatal_losses"]), (38, []))  # of 40, one in twenty is held back
+        self.assertEqual((answer["fit"]["count"], answer["fatal_losses"]), (38, []))  # 40, less one in twenty
         self.assertRegex(self.typed("plan", "--without", "srv1").stdout, "^Yes, you can retire srv1")
         copy = os.path.join(self.folder.name, "copy")
         self.typed("plan", "--scenario", copy)
@@ -67,7 +68,8 @@ class RunningPool(WithSimulation):
         status = json.loads(self.typed("status", "--json").stdout)
         self.assertFalse(any(host["maintenance"] for host in status["hosts"]))
         self.assertNotIn("reboot", status)
-        self.assertRegex(self.typed("host", "list").stdout, r"AGENT +LIBVIRT +QEMU.*\nsrv0 .* \d+\.\d+\.\d+ +\d+\.\d+\.\d+")
+        self.assertRegex(self.typed("host", "list").stdout,
+                         r"AGENT +LIBVIRT +QEMU.*\nsrv0 .* \d+\.\d+\.\d+ +\d+\.\d+\.\d+")
 
     def names_are_completed(self):
         hosts, webs = ["srv0", "srv1", "srv2"], [f"web{number}" for number in range(4)]

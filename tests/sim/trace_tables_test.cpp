@@ -31,17 +31,17 @@ TEST_CASE("table: all forms of the same loads give the same trace") {
            "# Exported by Ann, at 9\nTime;web;db\n8:00;10;50\n8:05;20,5;60\n",
            "minute,web,db\n0,10,50\n5,20.5,60\n",
            "Time,web,db\n2027-01-04T09:05:00.000+01:00,20.5,60\n2027-01-04T08:00:00Z,10,50\n",
-           "Time,\"cpu{job=\"\"kvm\"\", "
-           "domain=\"\"web\"\"}\",{domain=\"db\"}\n8:00,10,50\n8:05,20.5,60\n",
+           ("Time,\"cpu{job=\"\"kvm\"\", "
+            "domain=\"\"web\"\"}\",{domain=\"db\"}\n8:00,10,50\n8:05,20.5,60\n"),
            // A line for each VM.
            "VM,2027-01-04 08:00,2027-01-04 08:05\nweb,10,20.5\ndb,50,60\n",
            "Maschine;08:00;08:05;\nweb;10;20,5;\ndb;50;60;\n",
            // A line for each value.
            "time,vm,value\n08:00,web,10\n08:00,db,50\n08:05,web,20.5\n08:05,db,60\n",
-           "\"web\",1799049600,\"10\"\n\"web\",1799049900,\"20.5\"\n\"db\",1799049603.5,\"50\"\n"
-           "\"db\",1799049903.5,\"60\"\n",
-           "instance,domain,timestamp,value\nsrv1,web,1799049600,10\nsrv2,web,1799049900,20.5\n"
-           "srv1,db,1799049600,50\nsrv1,db,1799049900,60\n",
+           ("\"web\",1799049600,\"10\"\n\"web\",1799049900,\"20.5\"\n\"db\",1799049603.5,\"50\"\n"
+            "\"db\",1799049903.5,\"60\"\n"),
+           ("instance,domain,timestamp,value\nsrv1,web,1799049600,10\nsrv2,web,1799049900,20.5\n"
+            "srv1,db,1799049600,50\nsrv1,db,1799049900,60\n"),
        }) {
     CAPTURE(std::string{text});
     CHECK(table(text) == "300 s: web 10 20.5; db 50 60");

@@ -136,7 +136,7 @@ std::vector<std::int16_t> usual_per_mille(const std::vector<drivers::sim::VmMode
       mcores += planning::trace_of(*vm).per_mille[step] * vm->vcpus;
       vcpus += vm->vcpus;
     }
-    out[step] = static_cast<std::int16_t>(mcores / vcpus);
+    out[step] = static_cast<std::int16_t>(mcores / std::max<std::int64_t>(vcpus, 1));
   }
   return out;
 }

@@ -30,7 +30,7 @@ reactor::Result<SizeOption> parse_new_vm(const std::string& text);
 reactor::Result<std::vector<actors::HostId>> hosts_called(const planning::Picture& picture,
                                                           const std::vector<std::string>& patterns,
                                                           std::string_view option);
-reactor::Result<reactor::Unit> correct_watts(planning::Picture& picture, const WattsOption& watts);
+reactor::Result<reactor::Unit> correct_watts(planning::Picture& picture, const WattsOption& given);
 /// Returns the new host for people: "new1, with 32 cores and 256 GiB like srv3".
 reactor::Result<std::string> add_new_host(planning::Picture& picture, const SizeOption& size);
 reactor::Result<planning::NewVm> size_of_new_vm(const planning::Picture& picture,

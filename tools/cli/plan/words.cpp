@@ -40,6 +40,7 @@ std::string period_text(reactor::Duration time) {
 
 std::string no_such_host(const planning::Picture& picture, const std::string& name) {
   std::vector<std::string> names;
+  names.reserve(picture.scenario.hosts.size());
   for (const drivers::sim::HostModel& host : picture.scenario.hosts)
     names.push_back(host.plan.name.text);
   return fmt::format("there is no host {}; the hosts are {}", actors::in_quotes(name),

@@ -49,7 +49,7 @@ void compare(const std::string& name, const std::string& trace) {
 
 }  // namespace
 
-int main() {
+int main() {  // NOLINT(bugprone-exception-escape): a missing trace may end the benchmark
   const char* traces = std::getenv("NEMURI_TRACES");
   if (traces == nullptr) return std::fputs("NEMURI_TRACES names no folder\n", stderr) < 0 ? 2 : 1;
   const std::string folder{traces};

@@ -62,8 +62,9 @@ Levels levels_of(const Picture& picture) {
   for (std::size_t first = 0; first + steps <= length; first += steps) {
     const Level level{first, steps};
     periods.emplace_back(static_cast<double>(level.load_of(picture).count), level);
-    average += periods.back().first / static_cast<double>(length / steps);
+    average += periods.back().first;
   }
+  average /= static_cast<double>(periods.size());
   std::ranges::stable_sort(periods, {}, &std::pair<double, Level>::first);
 
   const std::size_t tenth = periods.size() / 10;

@@ -65,6 +65,7 @@ bool has_default_watts(const actors::Host& host) {
 
 std::vector<HostId> names_of_hosts(const sim::Scenario& scenario) {
   std::vector<HostId> out;
+  out.reserve(scenario.hosts.size());
   for (const sim::HostModel& host : scenario.hosts)
     out.push_back(host.plan.name);
   return out;
