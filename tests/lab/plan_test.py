@@ -31,7 +31,7 @@ class Plan(PoolTest):
             self.addCleanup(self.lab, "agent", host, "start")
         self.lab("migrate", "vm1", "h2")
         self.lab.load("vm0", 40)
-        self.lab.load("vm1", 0)
+        self.lab.load("vm1", 0, 0)
         before = self.virsh("h1", "dumpxml", "vm0")
         answer = self.plan_as_nobody("--watch", "10s", "--shared", "/srv/shared")
         self.assertEqual([(host["name"], host["vms_now"]) for host in answer["hosts"]],
