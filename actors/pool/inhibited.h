@@ -24,7 +24,7 @@ const Inhibitor* forbids_reboot(const Pool& pool, const Host& host);
 const Inhibitor* pauses(const Pool& pool);
 /// The inhibitor that keeps a number of hosts awake.
 const Inhibitor* keeps_minimum(const Pool& pool);
-/// That number. 0: there is no such inhibitor.
+/// The number of hosts that the schedule keeps awake now. 0: it demands none.
 std::int64_t minimum_of_hosts(const Pool& pool);
 
 /// A line of the tail about the inhibitor's VM, host or pool. The caller adds the state.

@@ -56,8 +56,8 @@ void DryRun::second() {
   if (loop_.now() >= project_at_ && reconciler.synced()) project();
 }
 
-// The shadows need hours to come to rest, as a real pool does. The projection shows their end now.
-// It takes seconds of CPU, so it runs in a copy of this process, and less often as time passes.
+// Computes a year's saving, because the shadows need hours to come to rest and show one. That takes
+// seconds of CPU, so it runs in a forked process, and less often the longer the dry run lasts.
 void DryRun::project() {
   const reactor::Instant now = loop_.now();
   project_at_ = now + std::min<reactor::Duration>(now - began_, kLongestProjectionPause);

@@ -6,8 +6,8 @@ namespace planning {
 
 namespace {
 
-// A pool at rest has no migrations and boots, and its watts are a straight line. Real weeks differ
-// from it by this share of their energy. Source: plan.md, "How good is the answer?".
+// The range is wider by this share of the pool's energy, because a pool at rest has no migrations
+// and boots. The number is an estimate; plan.md compares the ranges with simulated weeks.
 constexpr std::int64_t kModelErrorPct = 3;
 
 std::int64_t awake_in(const Picture& picture, const Settled& settled) {
