@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <random>
+#include <ranges>
 #include <utility>
 
 #include "tools/agent/files.h"
@@ -52,10 +53,9 @@ void GuestPages::choose_pages() {
   for (std::size_t number = 0; number < sample_->pages(); ++number) {
     const std::size_t page =
         number * part + std::uniform_int_distribution<std::size_t>{0, part - 1}(random);
-    Block& block = blocks_[page / kPagesOfBlock];
-    block.is_sampled = true;
-    block.is_joined = false;
-    sampled_.push_back(block.address + page % kPagesOfBlock * kSmallPage);
+    sampled_.push_back(
+        {.block = page / kPagesOfBlock,
+         .address = blocks_[page / kPagesOfBlock].address + page % kPagesOfBlock * kSmallPage});
   }
 }
 
@@ -65,15 +65,13 @@ bool GuestPages::is_sample_due(reactor::Instant now,
                  : cold_after.has_value();
 }
 
-// MADV_COLD comes first. Otherwise the neighbours of the page would all look as used as their huge
-// page did, and khugepaged would fetch the page to join them again.
 void GuestPages::check_sample(reactor::Instant now, std::optional<reactor::Duration> cold_after,
                               bool has_room) {
   if (sample_ && sample_->cold_after() != cold_after) {
     sample_.reset();
     sampled_.clear();
     for (Block& block : blocks_)
-      block.is_sampled = false;
+      block.is_watched = false;
     join_at_ = now;
   }
   if (!cold_after) return;
@@ -85,12 +83,34 @@ void GuestPages::check_sample(reactor::Instant now, std::optional<reactor::Durat
   }
   std::vector<bool> is_in_ram(sample_->pages(), true);  // if we cannot look, all counts as used
   for (std::size_t number = 0; number < sampled_.size(); ++number)
-    if (PageState page; process.read(sampled_[number], {&page, 1}))
+    if (PageState page; process.read(sampled_[number].address, {&page, 1}))
       is_in_ram[number] = page.is_own();
   for (const std::size_t number : sample_->check(now, is_in_ram)) {
     if (number >= sampled_.size() || !has_room) break;
-    process.advise(MADV_COLD, sampled_[number] / kHugePage * kHugePage, kHugePage);
-    process.advise(MADV_PAGEOUT, sampled_[number], kSmallPage);
+    swap_out(process, sampled_[number]);
+    is_in_ram[number] = false;
+  }
+  note_watched(is_in_ram);
+}
+
+// MADV_COLD comes first. Otherwise the neighbours of the page would all look as used as their huge
+// page did, and khugepaged would fetch the page to join them again.
+void GuestPages::swap_out(const ProcessPages& process, SampledPage page) {
+  Block& block = blocks_[page.block];
+  process.advise(MADV_COLD, block.address, kHugePage);
+  process.advise(MADV_PAGEOUT, page.address, kSmallPage);
+  block.is_joined = false;
+}
+
+// A page of the sample that the guest has used rests in RAM for a while. Its block is hot, so it
+// should be a huge page for that time.
+void GuestPages::note_watched(const std::vector<bool>& is_in_ram) {
+  for (const SampledPage& page : sampled_)
+    if (std::exchange(blocks_[page.block].is_watched, false)) to_join_.insert(page.block);
+  for (std::size_t number = 0; number < sampled_.size(); ++number) {
+    if (is_in_ram[number]) continue;
+    blocks_[sampled_[number].block].is_watched = true;
+    to_join_.erase(sampled_[number].block);
   }
 }
 
@@ -161,7 +181,6 @@ void GuestPages::swap_in(reactor::Instant now, Kib amount) {
     return swap_in_rest(process);
   }
   join_at_ = now;
-  next_join_ = 0;
   for (Block* block : newest_in_swap()) {
     if (amount <= Kib{} || !process.advise(MADV_WILLNEED, block->address, kHugePage)) return;
     block->is_fetched = true;
@@ -169,25 +188,28 @@ void GuestPages::swap_in(reactor::Instant now, Kib amount) {
   }
 }
 
-// Without a free huge page, Linux would take memory from other guests for each further attempt.
+// Returns false if no further block should be tried. Without a free huge page, Linux would take
+// memory from other guests for each attempt.
+bool GuestPages::join_if_back(const ProcessPages& process, Block& block) {
+  if (block.is_joined || block.is_watched) return true;
+  HugePageStates pages;
+  if (!process.read(block.address, pages)) return false;
+  const bool is_back = std::ranges::all_of(pages, [&](PageState page) {
+    return page.is_own() || (page.is_swapped() && block.is_fetched);
+  });
+  if (!is_back) return true;
+  block.is_joined = join_pages(process, block.address);
+  return block.is_joined || errno != ENOMEM;
+}
+
 void GuestPages::join() {
   const ProcessPages process{proc_, pid_};
   const reactor::Duration end = steady_time() + kJoinStepTakes;
-  HugePageStates pages;
-  for (; next_join_ < blocks_.size(); ++next_join_) {
-    if (steady_time() >= end) return;
-    Block& block = blocks_[next_join_];
-    if (block.is_joined || block.is_sampled) continue;
-    if (!process.read(block.address, pages)) break;
-    const bool is_back = std::ranges::all_of(pages, [&](PageState page) {
-      return page.is_own() || (page.is_swapped() && block.is_fetched);
-    });
-    if (!is_back) continue;
-    block.is_joined = join_pages(process, block.address);
-    if (!block.is_joined && errno == ENOMEM) break;
-  }
-  join_at_.reset();
-  next_join_ = 0;
+  if (std::exchange(join_at_, std::nullopt))
+    to_join_.insert_range(std::views::iota(0UZ, blocks_.size()));
+  while (!to_join_.empty() && steady_time() < end)
+    if (!join_if_back(process, blocks_[to_join_.extract(to_join_.begin()).value()]))
+      to_join_.clear();
 }
 
 }  // namespace tools::agent

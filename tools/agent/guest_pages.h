@@ -2,6 +2,8 @@
 // All functions block. Source: swap.md.
 #pragma once
 
+#include <set>
+
 #include "actors/agent/page_sample.h"
 #include "tools/agent/process_pages.h"
 
@@ -28,7 +30,9 @@ class GuestPages {
 
   /// Linux splits huge pages for swap, also some that then stay in RAM. join() restores those that
   /// are back, in steps of under a second.
-  bool is_join_due(reactor::Instant now) const { return join_at_ && now >= *join_at_; }
+  bool is_join_due(reactor::Instant now) const {
+    return join_at_ ? now >= *join_at_ : !to_join_.empty();
+  }
   void join();
 
  private:
@@ -38,14 +42,22 @@ class GuestPages {
     std::uint32_t left_in = 0;  ///< the last scan that found more of its pages in swap
     std::uint16_t swapped = 0;  ///< pages
     bool is_fetched = false;    ///< swap_in() has read them, and they have not left again
-    bool is_sampled = false;    ///< it has a page of the sample
-    bool is_joined = false;     ///< join() has made it a huge page, and nothing has left since
+    bool is_watched = false;    ///< a page of the sample is in swap, and a join would fetch it
+    bool is_joined = false;     ///< it was made a huge page, and nothing has left since
 
     bool is_in_swap() const { return swapped > 0 && !is_fetched; }
   };
 
+  struct SampledPage {
+    std::size_t block = 0;  ///< its place in `blocks_`
+    std::uint64_t address = 0;
+  };
+
   void find_blocks();
   void choose_pages();
+  void swap_out(const ProcessPages& process, SampledPage page);
+  void note_watched(const std::vector<bool>& is_in_ram);
+  static bool join_if_back(const ProcessPages& process, Block& block);
   void scan(const ProcessPages& process);
   void forget_fetches();
   bool has_pages_in_swap() const;
@@ -59,11 +71,11 @@ class GuestPages {
   std::uint32_t scans_ = 0;
   actors::Kib unscanned_;                          ///< what has left since the last scan
   std::optional<reactor::Instant> look_again_at_;  ///< swap_in() has found nothing to read
-  std::optional<reactor::Instant> join_at_;
-  reactor::Instant split_since_{};  ///< the first swap-out since the last join()
-  std::size_t next_join_ = 0;       ///< the block where join() goes on
+  std::optional<reactor::Instant> join_at_;        ///< when join() looks at all blocks
+  reactor::Instant split_since_{};                 ///< the first swap-out since the last join()
+  std::set<std::size_t> to_join_;                  ///< the blocks that join() has yet to try
   std::optional<actors::agent::PageSample> sample_;
-  std::vector<std::uint64_t> sampled_;  ///< the address of each page of the sample
+  std::vector<SampledPage> sampled_;
 };
 
 }  // namespace tools::agent
