@@ -24,6 +24,7 @@ constexpr std::int64_t kAny = 1'000'000'000'000'000;
 // KEYS: for each host, its two streams and its hash. ARGV: time to keep in ms, bytes to keep of
 // each stream, then each host's largest allowed size. Times come from Redis's clock, like the
 // ids of entries. Returns for each host its size, and why its data was deleted, or "".
+// PERSIST is for a host that has joined again: its samples got an expiry when it was removed.
 // Do not trim with `~`: Redis then removes only 10 000 entries, and a host can add more than that.
 constexpr const char* kTrim = R"(
 local now, share = redis.call('TIME')[1] * 1000, tonumber(ARGV[2])
@@ -37,6 +38,7 @@ local function trim(key)
   if tonumber(string.match(last, '^%d+')) > now + 86400000 then
     return 'it had an id of the far future, ' .. last
   end
+  redis.call('PERSIST', key)
   redis.call('XTRIM', key, 'MINID', from)
   local all = size(key)
   if all <= share then return end

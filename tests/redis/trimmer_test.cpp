@@ -36,6 +36,16 @@ TEST_CASE("trimming: what is older than the time goes, and what is over the host
   CHECK(half <= 70);
 }
 
+TEST_CASE("trimming: the samples of a host that has joined again do not expire") {
+  StoreBench bench;
+  bench.say(1);
+  REQUIRE(bench.ask({"EXPIRE", kKeys.stats(kHost), "3600"}).value().integer == 1);
+  Trimmer trimmer{bench.loop, bench.held_lease(), kKeys, {Duration{3'600'000}, 1 << 20}, {}};
+  trimmer.set_hosts({kHost});
+  trimmer.start();
+  CHECK(bench.until([&] { return bench.ask({"TTL", kKeys.stats(kHost)}).value().integer == -1; }));
+}
+
 TEST_CASE("trimming: one check removes all that is too old or too much, however many entries") {
   for (const bool is_old : {true, false}) {
     StoreBench bench{{"--stream-node-max-entries", "1"}};  // `~` would stop after 100 entries

@@ -167,16 +167,20 @@ bool has_left(const Loaded& config, const actors::HostId& host) {
   return shared.ok() && shared.value().integer == 0;
 }
 
-// Until the host has left, the controller would write its record again.
+// Until the host has left, the controller would write its record again. Its samples stay as long as
+// the journal that refers to them, because a replay needs them.
 Result<drivers::redis::Value> forget_in_redis(const Loaded& config, const actors::HostId& host) {
   constexpr int kTries = 50;
   constexpr std::chrono::milliseconds kPause{300};  // the proxy closes the host's connections
   const drivers::redis::Keys keys{config.settings.pool};
   for (int tries = 0; tries < kTries; ++tries) {
     std::this_thread::sleep_for(kPause);
-    if (has_left(config, host))
-      return ask_redis(config, {"UNLINK", keys.host(host), keys.stats(host), keys.commands(host),
-                                keys.replies(host), keys.wakes(host), keys.certificate(host)});
+    if (!has_left(config, host)) continue;
+    const std::string keep_ms = std::to_string(config.drivers.redis.keep.count());
+    if (auto ends = ask_redis(config, {"PEXPIRE", keys.stats(host), keep_ms}); !ends.ok())
+      return ends;
+    return ask_redis(config, {"UNLINK", keys.host(host), keys.commands(host), keys.replies(host),
+                              keys.wakes(host), keys.certificate(host)});
   }
   return Error{Errc::busy, "the controller has not dropped it; `nemuri tail --since 5m` says why"};
 }
