@@ -113,7 +113,7 @@ if(SANITIZE STREQUAL "")  # valgrind cannot run programs that have a sanitizer
   python_test(growth commands sim/growth_test.py)
   set_property(TEST growth APPEND PROPERTY ENVIRONMENT RUN_FLEET=$<TARGET_FILE:run_fleet>)
 endif()
-nemuri_tests(plan planning)
+nemuri_tests(plan cli)
 python_test(plan_command "short;sanitize" plan/command_test.py)
 python_test(plan_running_pool commands plan/running_pool_test.py)
 nemuri_tests(chaos SUITE commands experiments)

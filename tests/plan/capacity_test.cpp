@@ -150,6 +150,40 @@ TEST_CASE("capacity: a host that has fallen silent gets no VMs") {
   CHECK_FALSE(retire(picture, {{"new0"}, {"old0"}, {"old1"}}).is_survived());
 }
 
+TEST_CASE("capacity: a host that has failed a target check gets no VMs") {
+  RealPool real{kPool + "faults: [{kind: storage_lost, host: new1, at: 0s, until: 10h}]",
+                {{"conf.power.never_sleep", "[new1]"}}};
+  real.run(1min);
+  const std::vector<actors::HostId> others{{"new0"}, {"old0"}};
+  REQUIRE(real.simulation.command(actors::api::Maintenance{{}, others}).ok());
+  real.run(10min);
+  Picture picture = real.picture();
+  const Loss loss = retire(picture, {{"new0"}, {"old0"}, {"old1"}, {"old2"}});
+  REQUIRE_FALSE(loss.stranded.empty());
+  CHECK(loss.stranded[0].why.contains("new1"));
+}
+
+TEST_CASE("capacity: a host that sleeps counts only if its CPU is known to fit") {
+  RealPool real{R"(
+length: 24h
+link: {bandwidth_mb_s: 1000}
+hosts:
+  - {name: new, cores: 8, memory: 32GiB, cpu_generation: 2}
+  - {name: old, cores: 8, memory: 32GiB, cpu_generation: 1}
+vms: [{name: web, on: new, memory: 2GiB, cpu: common, load: [{at: 0s, cpu: 10%}]}]
+)"};
+  const auto without_new = [&] {
+    Picture picture = real.picture();
+    return retire(picture, {{"new"}});
+  };
+  real.run(30min);
+  REQUIRE(real.hosts_awake() == 1);
+  CHECK(without_new().is_survived());
+  real.simulation.restart(real.pool().settings);
+  real.run(5min);
+  CHECK(without_new().stranded.at(0).why.contains("type `nemuri wake old`"));
+}
+
 TEST_CASE("capacity: hosts can retire if and only if a maintenance empties them") {
   for (const auto& [hosts, expected] : std::vector<std::pair<std::vector<actors::HostId>, bool>>{
            {{{"new0"}, {"old1"}}, true}, {{{"new0"}, {"new1"}, {"old0"}}, false}}) {
