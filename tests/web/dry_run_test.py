@@ -44,6 +44,7 @@ class DryRun(RunningPool):
                         "Hosts that would sleep 1 of 3", "with 1 move.")
         until(lambda: self.pool()["savings"]["saved_j"] > 100, "a saving")
         until(self.totals_agree_with_minutes, "a minute has ended")
+        self.page_projects_a_year()
         self.run_.send_signal(signal.SIGTERM)
         self.assertEqual(self.run_.wait(LIMIT), 0)
         self.configure(dry_run="true")
@@ -76,6 +77,11 @@ class DryRun(RunningPool):
         until(lambda: re.search(r"With memory.reclaim: true, it would save \d+.*can give most: free 2.0 GiB", browser.text()),
               "the saving with memory.reclaim")
         self.assertEqual(browser.console(), [])
+
+    def page_projects_a_year(self):
+        browser = self.page()
+        until(lambda: "A year with nemuri When the pool has come to rest, 2 of 3 hosts" in browser.text(),
+              "the projection, which begins after a minute and a half", within=3 * LIMIT)
 
     def configure(self, dry_run):
         self.config = os.path.join(self.folder.name, "conf.yaml")

@@ -19,14 +19,14 @@ LIMIT = 90  # seconds: for a machine that is busy with other tests
 DIRECT = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
 
-def until(condition, what):
-    end = time.monotonic() + LIMIT
+def until(condition, what, within=LIMIT):
+    end = time.monotonic() + within
     while time.monotonic() < end:
         value = condition()
         if value:
             return value
         time.sleep(0.1)
-    raise AssertionError(f"not within {LIMIT} s: {what}")
+    raise AssertionError(f"not within {within} s: {what}")
 
 
 class RunningPool(unittest.TestCase):
