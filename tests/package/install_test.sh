@@ -326,7 +326,7 @@ allow_stranger() {
 }
 admits() { ip netns exec "$(network_of "$1")" nft list chain inet nemuri hosts | grep -F "$2"; }
 has_client() { on srv1 'virt-admin -q client-list libvirtd | while read -r id _; do virt-admin client-info libvirtd $id; done' 2>&1 | grep "CN=$1"; }
-has_new_secrets() { cmp "$SCRATCH/$1/etc/pki/CA/cacert.pem" "$SCRATCH/srv1/var/lib/nemuri/pki/cacert.pem" && shows "^$1 .* awake "; }
+has_new_secrets() { cmp "$SCRATCH/$1/etc/pki/CA/cacert.pem" "$SCRATCH/srv1/var/lib/nemuri/pki/cacert.pem" && shows "^$1 +(awake|maintenance) "; }
 
 # srv3 becomes a server without S3. It has a VM that is marked for autostart, and that its owner has stopped.
 make_server() {
@@ -508,4 +508,4 @@ check "a second pool has its own unit" on srv1 'nemuri init --config /etc/nemuri
   nemuri status --config /etc/nemuri/lab.yaml | grep "^pool lab"'
 kill -KILL "${INIT[srv1]}"
 check "srv1 loses power, and the standby leads" soon standby_shows '^pool default: leading'
-check "it reaches srv3, and knows of the maintenance" soon standby_shows '^srv3 .* awake .*maintenance'
+check "it reaches srv3, and knows of the maintenance" soon standby_shows '^srv3 +maintenance '
