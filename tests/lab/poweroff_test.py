@@ -97,6 +97,7 @@ class Servers(PoolTest):
         def lost():
             return [alert["name"] for alert in self.controller.status()["alerts"] if alert["alert"] == "lost"]
 
+        self.controller.command("pool", "resume")
         self.controller.command("start", "vm1")
         self.runs_once("vm1", "h1")
         self.wait(actor="migration", name="vm1", to="complete", after=self.migrate("vm1", self.server))
