@@ -98,8 +98,10 @@ class Servers(PoolTest):
             return [alert["name"] for alert in self.controller.status()["alerts"] if alert["alert"] == "lost"]
 
         self.controller.command("pool", "resume")
+        mark = self.tail.mark()
         self.controller.command("start", "vm1")
         self.runs_once("vm1", "h1")
+        self.wait(actor="vm", name="vm1", to="running", after=mark)
         self.wait(actor="migration", name="vm1", to="complete", after=self.migrate("vm1", self.server))
         self.wait(actor="vm", name="vm1", to="running", text=f"migrated to {self.server}")
         mark = self.tail.mark()
