@@ -25,7 +25,8 @@ std::string why_vm_stays(const Context& context, const VmId& id) {
   return held && held->is_deliberate() ? to_text(held->reason()) : "";
 }
 
-// Names a filter only if it keeps the VM from a host that has room.
+// Says why no host takes the VM. It names a filter only if that keeps the VM from a host with room,
+// because lifting another one would not help.
 std::string why_no_place(ClusterView& cluster, const actors::VmView& vm) {
   for (const HostView& host : cluster.hosts()) {
     if (&host == vm.host || !host.fits(vm.need(), vm.bindings)) continue;

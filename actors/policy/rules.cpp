@@ -61,7 +61,8 @@ const HostId* meeting_place(const Pool& pool, const VmId& vm, Partners partners,
   return nullptr;
 }
 
-// A VM that is shut off counts, too.
+// Returns the patterns that match no VM. A VM that is shut off counts as a match, because its name
+// is no typo.
 std::vector<std::string> matching_no_vm(const Pool& pool, std::vector<std::string> patterns) {
   std::erase_if(patterns, [&](const std::string& pattern) {
     const std::vector one{pattern};

@@ -93,8 +93,8 @@ void GuestPages::check_sample(reactor::Instant now, std::optional<reactor::Durat
   note_watched(is_in_ram);
 }
 
-// MADV_COLD comes first. Otherwise the neighbours of the page would all look as used as their huge
-// page did, and khugepaged would fetch the page to join them again.
+// Moves a page of the sample to swap. MADV_COLD comes first. Otherwise its neighbours would all
+// look as used as their huge page did, and khugepaged would fetch the page to join them again.
 void GuestPages::swap_out(const ProcessPages& process, SampledPage page) {
   Block& block = blocks_[page.block];
   process.advise(MADV_COLD, block.address, kHugePage);
@@ -102,8 +102,8 @@ void GuestPages::swap_out(const ProcessPages& process, SampledPage page) {
   block.is_joined = false;
 }
 
-// A page of the sample that the guest has used rests in RAM for a while. Its block is hot, so it
-// should be a huge page for that time.
+// Marks the blocks that have a page of the sample in swap, and queues those for join() whose page
+// has returned. The guest uses such a block, so it should be a huge page until the next look.
 void GuestPages::note_watched(const std::vector<bool>& is_in_ram) {
   for (const SampledPage& page : sampled_)
     if (std::exchange(blocks_[page.block].is_watched, false)) to_join_.insert(page.block);
@@ -188,8 +188,8 @@ void GuestPages::swap_in(reactor::Instant now, Kib amount) {
   }
 }
 
-// Returns false if no further block should be tried. Without a free huge page, Linux would take
-// memory from other guests for each attempt.
+// Makes the block a huge page if all its pages are in RAM. Returns false if no further block should
+// be tried: without a free huge page, Linux would take memory from other guests for each attempt.
 bool GuestPages::join_if_back(const ProcessPages& process, Block& block) {
   if (block.is_joined || block.is_watched) return true;
   HugePageStates pages;

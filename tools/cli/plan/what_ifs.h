@@ -26,7 +26,8 @@ reactor::Result<WattsOption> parse_watts(const std::string& text);
 reactor::Result<SizeOption> parse_new_host(const std::string& text);
 reactor::Result<SizeOption> parse_new_vm(const std::string& text);
 
-/// The hosts that these names, labels or patterns mean. Each must mean at least one.
+/// Returns the hosts that match these names, labels or patterns. One that matches no host is an
+/// error, because it is probably a typo.
 reactor::Result<std::vector<actors::HostId>> hosts_called(const planning::Picture& picture,
                                                           const std::vector<std::string>& patterns,
                                                           std::string_view option);

@@ -42,7 +42,8 @@ struct Room {
   std::int64_t by_memory = 0;    ///< VMs that the memory and the rules admit
   std::int64_t by_cpu = 0;       ///< VMs that would get their CPU at the peak load
   actors::Mcores cpu_of_each{};  ///< as much for each vCPU as the present VMs use then
-  /// How many new VMs fit if the pool must survive the loss of any host. None: it fails that now.
+  /// How many new VMs fit if the pool must survive the loss of any host. None: it would not survive
+  /// such a loss even without new VMs.
   std::optional<std::int64_t> with_spare{};
 
   std::int64_t vms() const { return std::min(by_memory, by_cpu); }

@@ -18,7 +18,7 @@ struct Settled {
   actors::Milliwatts power{};      ///< on average over a week
   actors::Milliwatts all_awake{};  ///< at the same load
 };
-/// With each VM on its real host.
+/// The pool's power without nemuri: no host sleeps, and each VM stays on its real host.
 actors::Milliwatts power_with_all_awake(const Picture& picture, const Level& level);
 /// `from` is where the simulation begins.
 Settled settle(const Picture& picture, const Level& level, const Placement& from);
