@@ -75,12 +75,21 @@ std::vector<Address> addresses_of(const std::string& uri) {
   return out;
 }
 
-/// The address to which a descriptor is connected. Empty: it is not a connected socket.
+/// The address to which a descriptor is connected, or for which a thread waits in connect(). Empty:
+/// it is no such socket. The loop's own sockets never block, so an unanswered ping does not count.
 Address peer_of(int fd) {
   sockaddr_storage peer{};
   socklen_t size = sizeof peer;
   auto* address = reinterpret_cast<sockaddr*>(&peer);
-  return getpeername(fd, address, &size) == 0 ? address_of(address, size) : Address{};
+  if (getpeername(fd, address, &size) == 0) return address_of(address, size);
+  if ((fcntl(fd, F_GETFL) & O_NONBLOCK) != 0) return {};
+  // SO_PEERNAME answers before the peer does, but only for the exact size of the address.
+  for (const std::size_t of_family : {sizeof(sockaddr_in6), sizeof(sockaddr_in)}) {
+    size = static_cast<socklen_t>(of_family);
+    if (getsockopt(fd, SOL_SOCKET, SO_PEERNAME, address, &size) == 0)
+      return address_of(address, size);
+  }
+  return {};
 }
 
 /// The process that this thread started last. 0: there is none.
@@ -386,8 +395,9 @@ void EventLoop::cut_if_connecting(Owner owner) {
   cut(owner);
 }
 
-// libvirt waits for a TLS handshake without a time limit, and does not register the socket. So this
-// searches our open descriptors for connections to the addresses of this host, and shuts them down.
+// libvirt waits two minutes for TCP's handshake, and for that of TLS without a limit. It does not
+// register the socket before. So this searches our open descriptors for connections to the
+// addresses of this host, and shuts them down.
 void EventLoop::cut_handshakes(Owner owner) {
   const auto found = connecting.find(owner);
   if (found == connecting.end() || found->second.empty()) return;

@@ -143,6 +143,15 @@ class Plan(WithHosts):
         self.assertIn("none.xml is left out", answer["warnings"][1])
         self.assertEqual(self.plan(f"test://{self.folder}/none.xml").returncode, 1)
 
+    def test_a_host_behind_a_firewall_that_drops_packets_is_left_out(self):
+        """Linux drops a SYN while the queue of a listening socket is full, and one connection fills ours."""
+        with socket.create_server(("127.0.0.1", 0), backlog=0) as full, socket.create_connection(full.getsockname()):
+            dropped = f"qemu+tcp://127.0.0.1:{full.getsockname()[1]}/system"
+            done = subprocess.run([NEMURI, "plan", "--json", "--watch", "1s", "test:///default", dropped],
+                                  capture_output=True, text=True, timeout=100)
+        self.assertIn(f"{dropped} is left out, with its VMs: it has not answered in time",
+                      json.loads(done.stdout)["warnings"][0])
+
     def test_a_wrong_option_is_refused_before_the_watch(self):
         for words in (["--watts", "300,100"], ["--fit", "memory=8"], ["--add-host", "cpus=3"], ["--set", "windo=5s"],
                       ["--price", "cheap"], ["srv9"], ["--report", "/nonexistent/plan.html"]):
