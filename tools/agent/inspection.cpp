@@ -112,6 +112,7 @@ struct QemuProcess {
   // After a reconnect, a network file system may show a file as deleted that is still there.
   bool has_lost(const Probed& image) const {
     if (open_files.empty()) return false;
+    if (image.is_gone) return true;
     if (!image.file) return image.status.condition == Condition::missing;
     const std::string inode = "\nino:\t" + std::to_string(image.file->inode) + '\n';
     return std::ranges::none_of(open_files, [&](const auto& one) {

@@ -141,13 +141,21 @@ bool caches_length(const AgentSettings& settings, const Mount& mount) {
          std::ranges::any_of(names_in(layers), caches);
 }
 
-// `error` is that of stat().
+// statvfs() always asks the server.
+bool folder_answers(const AgentSettings& settings, const std::filesystem::path& file) {
+  struct statvfs space{};
+  return statvfs(reach(settings, file.parent_path()).c_str(), &space) == 0;
+}
+
+// `error` is that of stat(). A client remembers for a while to which file a name leads, so a file
+// that another host has just replaced is stale. So is every file of a mount that has broken.
 Probed use_shared(const AgentSettings& settings, const Resource& file, const Mount& mount,
                   ino_t inode, int error) {
   if (file.writable && mount.is_read_only()) error = EROFS;
   const Opened use =
       error != 0 ? Opened{error} : try_to_use(reach(settings, file.id), file.writable);
   Probed out = from_errno(use.error);
+  out.is_gone = use.error == ESTALE && folder_answers(settings, file.id);
   if (!use.fingerprint.empty()) out.status.aliases.emplace({use.fingerprint});
   identify(settings, out.status, mount, file.id, inode, use);
   out.status.backend = mount.point;
