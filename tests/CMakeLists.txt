@@ -163,6 +163,8 @@ python_test(cli_standby short cli/standby_test.py -k hands_over)
 python_test(cli_standby_all commands cli/standby_test.py)
 python_test(cli_cluster commands cli/cluster_test.py)
 python_test(cli_setup commands cli/setup_test.py)
+# Each join searches for primes, at times for five seconds of CPU. Beside five browsers, it would miss its limit.
+set_tests_properties(cli_setup PROPERTIES RUN_SERIAL ON)
 # Of the scripts in tools/, and of what tests/lab/ is made of: no lab is needed.
 file(GLOB tools_tests RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS tools/*_test.py lab/soak/*_test.py)
 foreach(tools_test ${tools_tests})
