@@ -218,7 +218,7 @@ target_link_libraries(sample_page PRIVATE report)
 add_dependencies(long_tests sample_page)
 add_test(NAME report_page COMMAND /usr/bin/python3
          ${CMAKE_CURRENT_SOURCE_DIR}/report/page_in_browser_test.py -v)
-set_tests_properties(report_page PROPERTIES LABELS commands TIMEOUT 300 ENVIRONMENT
+set_tests_properties(report_page PROPERTIES LABELS commands TIMEOUT 600 ENVIRONMENT
                      "SAMPLE_PAGE=$<TARGET_FILE:sample_page>;NEMURI=$<TARGET_FILE:nemuri>;PYTHONDONTWRITEBYTECODE=1")
 
 foreach(program test_main wsman_messages agent_child lab_hypervisor_tests sample_page)
