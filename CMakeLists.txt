@@ -127,7 +127,7 @@ endfunction()
 
 # Common headers are compiled once. Even then, the JSON library costs each file half a second.
 # So only the targets that use it get it.
-set(WITH_JSON views daemon cli report sim_tool drivers_power drivers_openstack actors_tests openstack_tests)
+set(WITH_JSON copier views daemon cli report sim_tool drivers_power drivers_openstack actors_tests openstack_tests)
 add_compile_options(-pthread -D_FILE_OFFSET_BITS=64 ${FMT_FLAG})  # some libraries set these, and they change the headers
 file(CONFIGURE OUTPUT empty.cpp CONTENT "")
 foreach(headers headers headers_json)
@@ -187,6 +187,7 @@ nemuri_library(drivers_power drivers/power actors drivers_os drivers_http with::
 nemuri_library(agent tools/agent actors_agent drivers_redis drivers_xml
                PkgConfig::LIBVIRT PkgConfig::SYSTEMD)
 target_link_libraries(agent PRIVATE PkgConfig::GNUTLS)
+nemuri_library(copier tools/agent/copier agent)
 nemuri_library(drivers_scenario drivers/sim/scenario drivers_config with::csv PkgConfig::ZLIB)
 nemuri_library(drivers_sim drivers/sim drivers_scenario actors_agent)
 nemuri_library(experiments tools/sim/experiments drivers_sim views)
@@ -203,7 +204,7 @@ set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS tests/scenarios/d
 file(READ tests/scenarios/day/scenario.yaml DEMO_SCENARIO)
 configure_file(tools/cli/demo_scenario.cpp.in demo_scenario.cpp @ONLY)
 target_sources(cli PRIVATE ${CMAKE_BINARY_DIR}/demo_scenario.cpp)
-nemuri_library(agent_command_line tools/agent/command_line agent CLI11::CLI11)
+nemuri_library(agent_command_line tools/agent/command_line copier CLI11::CLI11)
 nemuri_library(command_line tools/cli/command_line cli agent_command_line)
 
 add_executable(nemuri main.cpp)

@@ -81,6 +81,7 @@ struct MigrationSettings {
   std::int64_t bandwidth_mib_s = 0;            ///< 0: no limit
   std::int64_t postcopy_bandwidth_mib_s = 0;   ///< 0: no limit
   bool tls = true;                             ///< between hosts that can
+  bool local_disks = false;                    ///< a VM takes its local disks along
   Duration max_downtime{1'000};                ///< the longest pause with which a precopy may end
   /// A precopy is given up after so many passes without progress. None: only at its size limit.
   /// conf.yaml has no key for this.
@@ -105,6 +106,7 @@ struct MigrationSettings {
     archive("half_open_timeout_ms", self.half_open_timeout)("on_lost", self.on_lost);
     archive("max_parallel", self.max_parallel)("quarantine_ms", self.quarantine);
     archive("cool_down_ms", self.cool_down)("max_cool_down_ms", self.max_cool_down);
+    archive("local_disks", self.local_disks);
   }
 };
 

@@ -1,4 +1,5 @@
-// The mark of a VM that an agent has paused, because its host ran out of memory.
+// The mark of a VM that nemuri has paused: its host ran out of memory, or the VM has migrated with
+// local disks, and waits until its target has accepted them.
 //
 // libvirt does not say who has paused a VM. So the agent writes the name of its host into the
 // metadata of the running domain. The mark migrates with the VM, survives restarts of libvirt and
@@ -20,6 +21,8 @@ namespace drivers::pause_mark {
 inline constexpr const char* kNamespace = "urn:x-paused-for-memory";
 inline constexpr std::string_view kBegin = "<paused>", kEnd = "</paused>";
 
+inline constexpr const char* kPrefix = "memory";
+
 /// Returns the host on which the VM was paused. None: the domain has no mark.
 inline std::optional<actors::HostId> read(virDomainPtr domain) {
   const auto xml = take_text(virDomainGetMetadata(domain, VIR_DOMAIN_METADATA_ELEMENT, kNamespace,
@@ -33,8 +36,8 @@ inline std::optional<actors::HostId> read(virDomainPtr domain) {
 // These two return 0 or -1, as libvirt does.
 inline int write(virDomainPtr domain, const actors::HostId& host) {
   const std::string xml = std::string{kBegin} + host.text + std::string{kEnd};
-  return virDomainSetMetadata(domain, VIR_DOMAIN_METADATA_ELEMENT, xml.c_str(), "memory",
-                              kNamespace, VIR_DOMAIN_AFFECT_LIVE);
+  return virDomainSetMetadata(domain, VIR_DOMAIN_METADATA_ELEMENT, xml.c_str(), kPrefix, kNamespace,
+                              VIR_DOMAIN_AFFECT_LIVE);
 }
 inline int remove(virDomainPtr domain) {
   return virDomainSetMetadata(domain, VIR_DOMAIN_METADATA_ELEMENT, nullptr, nullptr, kNamespace,

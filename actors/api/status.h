@@ -189,6 +189,29 @@ struct PrecopyStatus {
   }
 };
 
+/// How far the copy of a VM's local disks is.
+struct DiskCopyStatus {
+  std::int64_t compared_pct = 0;
+  Kib sent{};
+  std::optional<Duration> ends_in{};  ///< a guess; none: it has not compared enough yet
+  static void fields(auto& archive, auto& self) {
+    archive("compared_pct", self.compared_pct)("sent_kib", self.sent)("ends_in_ms", self.ends_in);
+  }
+};
+
+/// Local disks that a VM has left behind. A return to that host sends only what has changed.
+struct OldCopyStatus {
+  VmId id{};
+  std::string name{};  ///< of the VM; its UUID if no host has the VM
+  HostId host{};
+  Kib size{};
+  Duration age{};  ///< time since the move that left it
+  static void fields(auto& archive, auto& self) {
+    archive("id", self.id)("name", self.name)("host", self.host)("size_kib", self.size);
+    archive("for_ms", self.age);
+  }
+};
+
 struct MigrationStatus {
   std::string id{};  ///< `manual`: somebody else's; `saved`: an earlier controller's
   std::string vm{};  ///< its name
@@ -199,10 +222,11 @@ struct MigrationStatus {
   std::string phase = "unknown";  ///< as in the tail, or `unknown`
   std::optional<Duration> age{};  ///< time since it began
   std::optional<PrecopyStatus> precopy{};  ///< none: no memory is being copied ahead of the VM
+  std::optional<DiskCopyStatus> disks{};   ///< none: no local disks are being copied
   static void fields(auto& archive, auto& self) {
     archive("id", self.id)("vm", self.vm)("source", self.source)("target", self.target);
     archive("last", self.last)("mode", self.mode)("phase", self.phase)("for_ms", self.age);
-    archive("precopy", self.precopy);
+    archive("precopy", self.precopy)("disks", self.disks);
   }
 };
 
@@ -300,13 +324,14 @@ struct Status : ControlPlane {
   std::vector<std::string> warnings{};  ///< about the settings, for people
   std::optional<std::string> repair{};  ///< what `nemuri recover` does now
   std::optional<std::string> reboot{};  ///< what `nemuri reboot` does now, or why it has stopped
+  std::vector<OldCopyStatus> old_copies{};
   static void fields(auto& archive, auto& self) {
     ControlPlane::fields(archive, self);
     archive("pool", self.pool)("state", self.state)("why", self.why);
     archive("clears_in_ms", self.clears_in)("dry_run", self.dry_run)("hosts", self.hosts);
     archive("vms", self.vms)("shut_off", self.shut_off)("migrations", self.migrations);
     archive("alerts", self.alerts)("inhibitors", self.inhibitors)("repair", self.repair);
-    archive("warnings", self.warnings)("reboot", self.reboot);
+    archive("warnings", self.warnings)("reboot", self.reboot)("old_copies", self.old_copies);
   }
 };
 

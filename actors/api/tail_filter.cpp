@@ -38,9 +38,10 @@ bool is_about(const TailLine& line, const std::string& vm, const std::string& ho
 
 bool is_routine(const TailLine& line) {
   using enum ReasonCode;
-  constexpr std::array kSteps{"preparing"sv, "copying"sv, "switched"sv, "resumed"sv};
-  constexpr std::array kReasons{migration_started, definition_saved, event_received, call_ended,
-                                status_checked};
+  constexpr std::array kSteps{"preparing"sv, "copying"sv, "handing_over"sv, "switched"sv,
+                              "resumed"sv};
+  constexpr std::array kReasons{migration_started, definition_saved, event_received,
+                                call_ended,        status_checked,   disks_handed_over};
   return line.kind == ActorKind::migration && std::ranges::count(kSteps, line.from) > 0 &&
          std::ranges::count(kSteps, line.to) > 0 &&
          std::ranges::count(kReasons, line.reason.code) > 0;

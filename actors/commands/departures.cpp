@@ -60,7 +60,8 @@ Departures departures_from(const Context& context, ClusterView& cluster, const H
     if (!is_on_its_way) cluster.move(vm, *to, Motive::evacuation, {});
     out.moves.push_back(name + " -> " + to->host->name().text);
     if (!to->awake) out.wakes.insert(to->host->name());
-    out.takes += pool.speed.time_for(pool.memory_to_copy(id), host);
+    out.takes += pool.speed.time_for(pool.memory_to_copy(id), host) +
+                 transfer_of(pool, id, to->host).disk_time();
   }
   std::ranges::sort(out.moves);
   return out;

@@ -48,6 +48,18 @@ void add_migrations(const Context& context, const InhibitorId& id, std::vector<s
       out.push_back("the restore of the snapshots of " + shown_name(pool.name_of_vm(vm), vm));
 }
 
+// Until a host has merged its overlays, a backup would read old data there.
+void add_unsettled_disks(const Pool& pool, const InhibitorId& id, std::vector<std::string>& out) {
+  for (const HostId& name : pool.settling()) {
+    const Host& host = pool.hosts.at(name);
+    if (!host.actor.answers() || (!id.host.text.empty() && id.host != name)) continue;
+    for (const VmId& vm : host.unsettled_disks)
+      if (id.vm.value_or(vm) == vm && !pool.migration_of(vm))
+        out.push_back(fmt::format("the move of the local disks of {} on {}",
+                                  shown_name(pool.name_of_vm(vm), vm), name.text));
+  }
+}
+
 /// Returns why some of its hosts will not wake.
 std::vector<std::string> add_wakes(const Pool& pool, const Inhibitor& inhibitor,
                                    std::vector<std::string>& out) {
@@ -74,7 +86,10 @@ Result<bool> is_ready(const InhibitorId& id, const Context& context, api::Progre
   std::vector<std::string> hopeless;
   if (inhibitor->wakes()) hopeless = add_wakes(context.pool, *inhibitor, out.waits_for);
   if (!hopeless.empty() && (id.vm || !id.host.text.empty())) return refusal(hopeless.front());
-  if (inhibitor->what >= Inhibit::pause) add_migrations(context, id, out.waits_for);
+  if (inhibitor->what >= Inhibit::pause) {
+    add_migrations(context, id, out.waits_for);
+    add_unsettled_disks(context.pool, id, out.waits_for);
+  }
   if (!out.waits_for.empty()) return false;
   out.messages = std::move(hopeless);
   if (HostId host = host_of(context.pool, *inhibitor); !host.text.empty())

@@ -56,7 +56,7 @@ Decision accept(const Context& context, const api::Repair& request) {
   const RepairPlan& plan = request.plan;
   const std::optional<HostId>& host = plan.question.host;
   if (!plan.acts) return refusal("this plan has nothing to do");
-  if (const auto& other = context.pool.repair)
+  if (const auto& other = context.pool.repair; !context.pool.may_begin_recovery())
     return refusal(other->saved().plan.question.is_move()
                        ? "nemuri is moving a VM that is shut off; try again in a moment"
                        : "another `nemuri recover` is at work; see nemuri tail");

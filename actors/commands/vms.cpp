@@ -8,6 +8,7 @@
 #include "actors/pool/blockers.h"
 #include "actors/pool/departure.h"
 #include "actors/pool/inhibited.h"
+#include "actors/pool/local_disks.h"
 #include "actors/pool/reachability.h"
 #include "actors/pool/start_checks.h"
 #include "actors/pool/vm_lookup.h"
@@ -30,15 +31,17 @@ Accepted until_line(Input input, const VmId& vm, const HostId& host,
   return {{std::move(input)}, {.vm = vm, .host = host}, {vm.text()}, watch};
 }
 
-/// Also waits a moment until no other host may have a copy, so that the next command is accepted.
+/// Also waits a moment until no other host may have a copy, and until the hosts have finished the
+/// move of its local disks. Then the next command is accepted.
 Watch then_settles(Watch first, const VmId& vm) {
-  constexpr reactor::Duration kLongest{3'000};
+  constexpr reactor::Duration kLongest{3'000}, kLongestForDisks{60'000};
   return [=, first = std::move(first), done_at = std::optional<reactor::Instant>{}](
              const Context& context, api::Progress& out) mutable -> Result<bool> {
     if (!done_at) {
       if (auto done = first(context, out); !done.ok() || !done.value()) return done;
       done_at = context.now;
     }
+    if (settles_disks(context.pool, vm)) return context.now >= *done_at + kLongestForDisks;
     return is_settled(context.pool.inventory.at(vm)) || context.now >= *done_at + kLongest;
   };
 }
@@ -90,8 +93,9 @@ Result<bool> has_stayed(const Change& change, const HostId& source) {
 Result<HostId> allowed_target(const Placement& placement) {
   const HostId& host = placement.target.name();
   const auto why = why_not_in_detail(placement);
-  if (!why || why->code == ReasonCode::target_rejected || why->code == ReasonCode::no_way_back)
-    return host;
+  constexpr std::array kOverruled{ReasonCode::target_rejected, ReasonCode::disks_refused,
+                                  ReasonCode::no_way_back};
+  if (!why || std::ranges::contains(kOverruled, why->code)) return host;
   return refusal(host.text + ": " + text_after(host, *why));
 }
 
@@ -219,6 +223,49 @@ Decision cancel_start(const Pool& pool, const VmId& vm) {
   return Accepted{{input::StopAsked{vm}}, {.vm = vm, .messages = {"its start is cancelled"}}};
 }
 
+Result<bool> has_moved_shut_off(const Context&, api::Progress& out) {
+  for (const api::TailLine& line : out.changes) {
+    const ReasonCode code = line.reason.code;
+    if (code == ReasonCode::stays_defined || code == ReasonCode::move_failed)
+      return refusal("the VM has not moved");
+    if (code == ReasonCode::move_done) return true;
+  }
+  return false;
+}
+
+// A move of local disks may still be undone after its last step.
+Watch until_moved_shut_off(const VmId& vm, const HostId& source) {
+  return [=, settles = then_settles(has_moved_shut_off, vm)](const Context& context,
+                                                             api::Progress& out) -> Result<bool> {
+    if (auto done = settles(context, out); !done.ok() || !done.value()) return done;
+    out.host = last_host_of(context.pool.inventory.at(vm));
+    if (out.host == source) return refusal("the VM has not moved");
+    return true;
+  };
+}
+
+Decision migrate_shut_off(const Context& context, const api::Migrate& request) {
+  const Pool& pool = context.pool;
+  const auto found = find_inactive(pool, request.name);
+  if (!found.ok()) return found.error();
+  const InactiveVm& vm = found.value();
+  if (!moves_definitions(pool) || context.reconciler.pool_state() != PoolState::leading)
+    return refusal("the VM is shut off, and nemuri moves no such VM now; nemuri status says why");
+  if (pool.repair) return refusal("nemuri is moving or repairing a VM; try again after that");
+  if (!vm.defined || !vm.defined->last->actor.answers())
+    return refusal(
+        fmt::format("the VM is shut off on {0}, which does not answer; type `nemuri "
+                    "wake {0}`, and try again",
+                    vm.host.text));
+  if (request.to == vm.host) return refusal("it is already on " + vm.host.text);
+  if (!request.to.text.empty())
+    if (auto unknown = unknown_host(pool, {request.to})) return *std::move(unknown);
+  return Accepted{{input::MoveAsked{vm.id, request.to}},
+                  {.vm = vm.id},
+                  {vm.id.text(), pool.settings.pool},
+                  until_moved_shut_off(vm.id, vm.host)};
+}
+
 }  // namespace
 
 Decision accept(const Context& context, const api::Place& request, const ports::VmRequirements& vm,
@@ -279,11 +326,15 @@ Decision accept(const Context& context, const api::Stop& request) {
 
 Decision accept(const Context& context, const api::Migrate& request) {
   const auto vm = find_vm(running_vms(context.pool), request.name);
+  if (!vm.ok() && find_inactive(context.pool, request.name).ok())
+    return migrate_shut_off(context, request);
   if (!vm.ok()) return vm.error();
   const auto target = target_for(context, vm.value(), request.to);
   if (!target.ok()) return target.error();
   Accepted out = until_line(input::MoveAsked{vm.value(), target.value()}, vm.value(),
                             target.value(), has_moved);
+  if (copies_disks(context.pool, vm.value()))
+    out.watch = then_settles(std::move(out.watch), vm.value());
   if (context.pool.is_one_way(context.pool.hosts.at(target.value()), vm.value()))
     out.answer.messages = {
         to_text({.code = ReasonCode::no_way_back, .about = target.value().text})};
@@ -291,6 +342,13 @@ Decision accept(const Context& context, const api::Migrate& request) {
 }
 
 Decision accept(const Context& context, const api::CancelMigration& request) {
+  const auto& copy = context.pool.repair_copy;
+  if (const auto off = find_inactive(context.pool, request.name);
+      off.ok() && copy && copy->plan().vm == off.value().id) {
+    const auto at_once = [](const Context&, api::Progress&) -> Result<bool> { return true; };
+    const VmId& id = off.value().id;
+    return Accepted{{input::CancelAsked{id}}, {.vm = id}, {id.text()}, then_settles(at_once, id)};
+  }
   const auto vm = find_vm(running_vms(context.pool), request.name);
   if (!vm.ok()) return vm.error();
   const VmActor& actor = context.pool.vms.at(vm.value()).actor;
@@ -299,6 +357,8 @@ Decision accept(const Context& context, const api::CancelMigration& request) {
   const Migration* migration = context.pool.migration_of(vm.value());
   if (migration && migration->broken())
     return refusal("its migration is broken" + type_recover(request.name, vm.value()));
+  if (migration && migration->phase() == Phase::handing_over)
+    return refusal("too late: the VM has arrived on " + migration->plan().target.text);
   if (migration && !migration->may_cancel())
     return refusal(
         "it moves by postcopy, so a cancel would lose the VM; wait until it has arrived");

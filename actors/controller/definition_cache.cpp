@@ -29,7 +29,7 @@ std::optional<std::string> tie_of(const Vm& vm) {
   using enum ports::Condition;
   for (const ports::ResourceStatus& one : vm.attachments.blockers)
     if (is_local_file(one.condition) || one.condition == local_device)
-      return "it has the local disk " + in_quotes(one.resource.id);
+      return std::string{ports::kHasLocalDisk} + in_quotes(one.resource.id);
   return vm.unmovable;
 }
 

@@ -111,9 +111,13 @@ void Controller::check_target(const VmId& vm, const RepairStep& step,
   using reactor::Errc;
   const std::vector<ports::Resource> resources = definitions().find(vm)->summary.resources;
   if (resources.empty()) return done(reactor::Unit{});
+  const bool with_disks = std::ranges::contains(reconciler_.pool().repair->current()->steps,
+                                                RepairAction::copy_disks, &RepairStep::action);
   surveyor_.ask(resources, {}, [=, this](const Survey& survey) {
     const Pool& pool = reconciler_.pool();
-    const Suitability hosts{pool, survey, resources, step.from};
+    const Suitability hosts{
+        pool, survey, with_disks ? without_local_disks(resources, survey, step.from) : resources,
+        step.from};
     const auto suits = hosts.is_as_good_as_home(step.host);
     if (!suits)
       return done(

@@ -10,9 +10,9 @@ using ports::AgentState;
 using reactor::Instant;
 
 Duration pause_after(const ports::HostInfo& info) {
-  constexpr std::size_t kOfHost = 4'000, kOfVm = 100, kEachMs = 32;  // bytes
+  constexpr std::size_t kOfHost = 4'000, kOfVm = 100, kOfRecord = 150, kEachMs = 32;  // bytes
   static const std::size_t kEmpty = json_text(ports::Attachments{}).size();
-  std::size_t length = kOfHost;
+  std::size_t length = kOfHost + (info.disks ? info.disks->size() * kOfRecord : 0);
   for (const ports::InventoryVm& vm : info.vms)
     length += kOfVm + vm.name.size() + (vm.unmovable ? vm.unmovable->size() : 0) +
               (vm.attachments == ports::Attachments{} ? kEmpty : json_text(vm.attachments).size());

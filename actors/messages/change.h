@@ -60,6 +60,7 @@ enum class AlertKind {
   io_error,
   mount_lost,
   no_spare,
+  disks,
   damaged,  ///< this and `down` are sent before a controller leads, so no journal has them
   down
 };
@@ -86,6 +87,7 @@ constexpr auto names(AlertKind) {
                     "io_error"sv,
                     "mount_lost"sv,
                     "no_spare"sv,
+                    "disks"sv,
                     "damaged"sv,
                     "down"sv};
 }

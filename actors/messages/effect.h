@@ -45,7 +45,7 @@ struct OfCall {
     ports::MigrationMethod::fields(archive, call.method);
     archive("postcopy_bandwidth_mib_s", call.postcopy_bandwidth_mib_s);
     archive("target_uri", call.target_uri)("migration_address", call.migration_address);
-    archive("tls", call.tls);
+    archive("tls", call.tls)("mirrored", call.mirrored);
   }
 };
 

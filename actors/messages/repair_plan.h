@@ -20,14 +20,15 @@ struct RepairOptions {
   }
 };
 
-/// Why nemuri has asked by itself.
+/// Why nemuri has asked for a plan, other than for `nemuri recover`.
 enum class RepairCause {
   failover,     ///< the host is dead, and `host.on_failure` applies
   maintenance,  ///< the host must give up its VMs that are shut off
-  start         ///< the VM cannot start on its own host
+  start,        ///< the VM cannot start on its own host
+  migrate       ///< an operator has typed `nemuri migrate` for a VM that is shut off
 };
 constexpr auto names(RepairCause) {
-  return std::array{"failover"sv, "maintenance"sv, "start"sv};
+  return std::array{"failover"sv, "maintenance"sv, "start"sv, "migrate"sv};
 }
 
 /// What the operator has asked about.
@@ -36,10 +37,12 @@ struct RepairQuestion {
   VmId vm{};
   RepairOptions options{};
   std::optional<RepairCause> cause{};  ///< none: an operator has asked
+  std::optional<HostId> to{};          ///< only for `migrate`; none: nemuri chooses
   /// True if nothing is broken, and the plan only moves VMs that are shut off.
   bool is_move() const { return cause && cause != RepairCause::failover; }
   static void fields(auto& archive, auto& self) {
     archive("host", self.host)("vm", self.vm)("options", self.options)("cause", self.cause);
+    archive("to", self.to);
   }
 };
 
@@ -56,13 +59,14 @@ enum class RepairAction {
   check_target,    ///< compares the disks and networks of both hosts
   copy_files,      ///< the UEFI variables and the TPM state
   move_snapshots,  ///< their metadata, and that of checkpoints
-  wipe_files       ///< deletes those files that the VM has left behind
+  wipe_files,      ///< deletes those files that the VM has left behind
+  copy_disks       ///< its local ones; see DiskCopy
 };
 constexpr auto names(RepairAction) {
-  return std::array{"resume"sv,    "destroy"sv,      "discard"sv,    "undefine"sv,
-                    "persist"sv,   "define"sv,       "create"sv,     "start"sv,
-                    "autostart"sv, "check_target"sv, "copy_files"sv, "move_snapshots"sv,
-                    "wipe_files"sv};
+  return std::array{"resume"sv,     "destroy"sv,      "discard"sv,    "undefine"sv,
+                    "persist"sv,    "define"sv,       "create"sv,     "start"sv,
+                    "autostart"sv,  "check_target"sv, "copy_files"sv, "move_snapshots"sv,
+                    "wipe_files"sv, "copy_disks"sv};
 }
 
 /// The VM's domain on one host.

@@ -94,6 +94,13 @@ struct EndDisconnected {
 struct Progressed {
   std::optional<ports::MigrationProgress> progress;  ///< none: the source has no figures
 };
+/// A copier has answered.
+struct DisksAnswered {
+  ports::DiskAnswer answer;
+  bool may_get_space = false;  ///< see DiskCopy::take()
+};
+/// The target's record says that it owns the VM's local disks.
+struct DisksAccepted {};
 /// Stops the migration, if that is still safe.
 struct Cancel {
   std::string why;  ///< for people
@@ -103,6 +110,7 @@ struct SwitchOff {};
 using MigrationEvent =
     std::variant<Cancel, SwitchOff, Progressed, Begin, DefinitionSaved, CallEnded, ResumeAsked,
                  ResumeEnded, CloseSent, CloseAnswered, Destroyed, ActFailed, EventReceived, Polled,
-                 Searched, StartedElsewhere, Counted, EndDisconnected, reactor::Tick>;
+                 Searched, StartedElsewhere, Counted, EndDisconnected, DisksAnswered, DisksAccepted,
+                 reactor::Tick>;
 
 }  // namespace actors

@@ -46,7 +46,7 @@ MigrationOutcome Migration::on(Instant now, const MigrationSettings& settings,
 void Migration::reconcile(Context& context) {
   conclude(context);
   std::visit([&](auto& current) { step(current, context); }, phase_);
-  if (kill_at_ && context.now >= *kill_at_ && !over() && !is<phase::Preparing>()) kill(context);
+  if (kill_at_ && context.now >= *kill_at_ && !over() && has_called()) kill(context);
   if (context.get<reactor::Tick>() && !over() && unclear_since_ && context.now >= poll_at_)
     poll(context);
 }
@@ -132,14 +132,14 @@ void Migration::record(const Cancel& event, Context& context) {
   if (!may_cancel() || aborted_) return;
   aborted_ = true;
   cause_ = event.why;
-  if (!is<phase::Preparing>()) context.ask(MigrationEffect::abort);
+  if (has_called()) context.ask(MigrationEffect::abort);
 }
 
 // Before the copy begins, the migration is only called off. Its end then stops the VM.
 void Migration::record(const SwitchOff& /*event*/, Context& context) {
   kill_at_ = context.now;
   evidence_.intervention = true;
-  if (is<phase::Preparing>()) record(Cancel{"its VM was told to stop"}, context);
+  if (!has_called()) record(Cancel{"its VM was told to stop"}, context);
 }
 
 // Before the switch, libvirt itself removes the target's copy when the source's has ended. The
@@ -147,7 +147,8 @@ void Migration::record(const SwitchOff& /*event*/, Context& context) {
 void Migration::kill(Context& context) {
   constexpr Duration kKillAgain{2'000};
   kill_at_ = context.now + kKillAgain;
-  if (evidence_.switched() || broken()) context.ask(MigrationEffect::kill_at_target);
+  if (evidence_.switched() || broken() || is<phase::HandingOver>())
+    context.ask(MigrationEffect::kill_at_target);
   context.ask(MigrationEffect::kill_at_source);
   poll_soon(context);
 }
@@ -162,10 +163,10 @@ void Migration::poll(Context& context) {
   context.ask(MigrationEffect::poll_source);
   context.ask(MigrationEffect::poll_target);
   const Duration unclear = context.now - *unclear_since_;
-  if (unclear < context.settings.status_timeout || broken() || is<phase::Preparing>()) return;
+  if (unclear < context.settings.status_timeout || broken() || !has_called()) return;
   // An owner's pause looks like the pause before the switch. So after our abort, report a broken
   // postcopy only if a host showed the switch.
-  const bool at_source = evidence_.was_complete(End::source) ||
+  const bool at_source = evidence_.was_complete(End::source) || plan_.disk_move ||
                          (aborted_ && !evidence_.switched() && !evidence_.source.complete);
   const Code code = at_source ? Code::in_doubt : Code::broken_in_postcopy;
   enter(phase::Recovering{}, {code, {unclear.count()}, plan_.source.text, cause_}, context);
@@ -179,7 +180,7 @@ void Migration::poll_soon(const Context& context) {
 void Migration::abort(std::string cause, Context& context) {
   aborted_ = true;
   cause_ = std::move(cause);
-  context.ask(MigrationEffect::abort);
+  if (!is<phase::CopyingDisks>()) context.ask(MigrationEffect::abort);
 }
 
 void Migration::enter(phase::Any next, Reason why, Context& context) {
@@ -195,7 +196,9 @@ void Migration::report(Reason why, Context& context) {
 
 Phase Migration::phase() const {
   if (is<phase::Preparing>()) return Phase::preparing;
+  if (is<phase::CopyingDisks>()) return Phase::copying_disks;
   if (is<phase::Copying>()) return Phase::copying;
+  if (is<phase::HandingOver>()) return Phase::handing_over;
   if (is<phase::Postcopy>()) return evidence_.target.switched ? Phase::resumed : Phase::switched;
   if (is<phase::Restarting>()) return Phase::restarting;
   if (over()) return result().result;
@@ -211,12 +214,13 @@ const Convergence* Migration::precopy() const {
 
 // The driver switches a postcopy by itself, at any moment.
 bool Migration::may_cancel() const {
-  if (is<phase::Preparing>()) return true;
+  if (!has_called()) return true;
   return precopy() && std::get<phase::Copying>(phase_).switches == 0;
 }
 
 Duration Migration::time_left(Instant now) const {
   const Duration age = now - began_at_;
+  if (const auto of_disks = disks_ ? disks_->time_left() : std::nullopt) return *of_disks;
   const Convergence* copy = precopy();
   if (copy && copy->stalls()) return std::max(age, plan_.takes);
   const auto measured = copy ? copy->time_left() : std::nullopt;
@@ -228,7 +232,8 @@ bool Migration::is_paused_by_owner() const {
 }
 
 bool Migration::broken() const {
-  return !is<phase::Preparing>() && !is<phase::Copying>() && !is<phase::Postcopy>() && !over();
+  return has_called() && !is<phase::Copying>() && !is<phase::HandingOver>() &&
+         !is<phase::Postcopy>() && !over();
 }
 
 bool Migration::repairs_itself() const {
@@ -245,6 +250,7 @@ DomainState Migration::target() const {
 }
 
 bool Migration::ended_on_target() const {
+  if (plan_.disk_move && !disks_accepted_) return false;
   return evidence_.ended_on_target() && result().ended_on.value_or(plan_.target) == plan_.target;
 }
 

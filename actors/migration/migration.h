@@ -2,11 +2,13 @@
 // the phase. If the evidence is not clear, it polls both hosts. libvirt's return code alone never
 // decides.
 //
-// Pure. phases.cpp has the work of each phase, and outcome.cpp finds out how the migration ended.
+// Pure. phases.cpp has the work of each phase, disk_phases.cpp that for a VM with local disks, and
+// outcome.cpp finds out how the migration ended.
 // Source: design.md §7 "A migration"; libvirt.md §1 (order of events), §2 (how it breaks).
 #pragma once
 
 #include "actors/base/reason.h"
+#include "actors/migration/disk_copy.h"
 #include "actors/migration/evidence.h"
 #include "actors/migration/phase.h"
 
@@ -21,12 +23,14 @@ struct MigrationPlan {
   Kib memory;  ///< the VM's maximum
   /// The boot ids of both hosts when nemuri began or found the migration. Empty: unknown.
   BootId source_boot{}, target_boot{};
-  Duration takes{};  ///< as estimated when it began
+  Duration takes{};                            ///< as estimated when it began
+  std::optional<ports::DiskMove> disk_move{};  ///< none: the VM has no local disks
   static void fields(auto& archive, auto& self) {
     archive("id", self.id)("vm", self.vm)("source", self.source)("target", self.target);
     ports::MigrationMethod::fields(archive, self.method);
     archive("memory_kib", self.memory)("takes_ms", self.takes);
     archive("source_boot", self.source_boot)("target_boot", self.target_boot);
+    archive("disk_move", self.disk_move);
   }
 };
 
@@ -60,6 +64,8 @@ enum class MigrationEffect {
   switch_over,
   suspend_source,
   suspend_target,
+  order_disks,  ///< sends the order of its DiskCopy
+  unpause_target,
   quarantine_target  ///< no other VM moves to the target for a while
 };
 
@@ -101,6 +107,14 @@ class Migration {
   bool over() const { return is<phase::Finished>(); }
   /// Null: the VM's memory is not being copied ahead of it.
   const Convergence* precopy() const;
+  /// Null: the VM has no local disks, or another controller has copied them.
+  const DiskCopy* disk_copy() const { return disks_ ? &*disks_ : nullptr; }
+  /// True while the move of the VM's local disks may still succeed, so that it must not be undone.
+  bool needs_disks() const;
+  /// True if the VM has not left its source, so that its paused copy on the target must go.
+  bool gives_up_disks() const { return gives_up_disks_; }
+  /// True if the VM has left its source for sure, and waits on its target.
+  bool hands_over() const { return is<phase::HandingOver>() && !gives_up_disks_; }
   /// True while a Cancel would stop the migration, and leave the VM where it is.
   bool may_cancel() const;
   /// True if an operator has ended the VM. It may still run when the migration is over.
@@ -134,6 +148,8 @@ class Migration {
     archive("remains_since", self.remains_since_)("destroying", self.destroying_);
     archive("reported", self.reported_)("reason", self.reason_)("kill_at", self.kill_at_);
     archive("ended_at", self.ended_at_)("undefining", self.undefining_);
+    archive("disks", self.disks_)("disks_accepted", self.disks_accepted_);
+    archive("gives_up_disks", self.gives_up_disks_);
   }
 
  private:
@@ -167,6 +183,7 @@ class Migration {
   bool is() const {
     return std::holds_alternative<T>(phase_);
   }
+  bool has_called() const { return !is<phase::Preparing>() && !is<phase::CopyingDisks>(); }
   const phase::Finished& result() const { return std::get<phase::Finished>(phase_); }
   const HostId& host(End end) const { return end == End::source ? plan_.source : plan_.target; }
   // The answers to the current poll.
@@ -184,6 +201,8 @@ class Migration {
   void record(const EndDisconnected& event, Context& context);
   void record(const Cancel& event, Context& context);
   void record(const SwitchOff& event, Context& context);
+  void record(const DisksAnswered& event, Context& context);
+  void record(const DisksAccepted&, Context&) { disks_accepted_ = true; }
   void record(const auto&, Context&) {}  // the answers that only one phase waits for
   void reconcile(Context& context);
   void kill(Context& context);
@@ -213,6 +232,14 @@ class Migration {
   void take_step(const PostcopyResume& resume, ResumeStep step, Context& context);
   void go_on(Restart& restart, Context& context);
   void take_step(RestartStep step, Context& context);
+
+  // disk_phases.cpp
+  void list_disks(Context& context);
+  void step(phase::CopyingDisks&, Context& context);
+  bool follow_disk_copy(Context& context);
+  void step(phase::HandingOver& handover, Context& context);
+  bool concludes_with_disks(Context& context);
+  void hand_over(Context& context);
 
   // outcome.cpp
   void conclude(Context& context);
@@ -252,6 +279,10 @@ class Migration {
   std::optional<reactor::Instant> kill_at_;   ///< the next attempt; none: the VM is to go on
   std::optional<reactor::Instant> ended_at_;  ///< since then, it has run nowhere after a SwitchOff
   bool undefining_ = false;                   ///< we asked to remove its second definition
+
+  std::optional<DiskCopy> disks_;
+  bool disks_accepted_ = false;
+  bool gives_up_disks_ = false;
 
   // The last line of the tail. These only prevent repeated lines.
   Phase reported_ = Phase::preparing;

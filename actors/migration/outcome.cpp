@@ -8,6 +8,7 @@ using Code = ReasonCode;
 using ports::DomainState;
 
 void Migration::conclude(Context& context) {
+  if (plan_.disk_move && concludes_with_disks(context)) return;
   if (evidence_.source.complete && evidence_.target.complete && (stats_ || found_ != Found::begun))
     return arrive(context);
   if (const auto* call = context.get<CallEnded>(); call && call->error)

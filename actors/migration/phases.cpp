@@ -31,13 +31,19 @@ Reason progress(const MigrationPlan& plan, const Evidence& evidence, const Migra
 }  // namespace
 
 void Migration::step(phase::Preparing&, Context& context) {
-  if (context.get<Begin>()) {
-    began_at_ = context.now;
+  if (context.get<Begin>()) began_at_ = context.now;
+  const auto* saved = context.get<DefinitionSaved>();
+  if (plan_.disk_move && !(disks_ && disks_->is_listed())) {
+    list_disks(context);
+  } else if (context.get<Begin>()) {
     context.ask(MigrationEffect::save_definition);
-  } else if (const auto* saved = context.get<DefinitionSaved>();
-             saved && (saved->error || aborted_)) {
+  } else if (saved && (saved->error || aborted_)) {
     cause_ = saved->error.value_or(cause_);
     fail(context);
+  } else if (saved && disks_) {
+    disks_->go_on(context.now);
+    enter(phase::CopyingDisks{}, disks_->why_it_copies(), context);
+    follow_disk_copy(context);
   } else if (saved) {
     enter(phase::Copying{context.now}, {.code = Code::definition_saved}, context);
     context.ask(MigrationEffect::call);
@@ -98,6 +104,12 @@ void Migration::watch_precopy(phase::Copying& copying, Context& context) {
 // copies, and a request may get lost.
 void Migration::converge(phase::Copying& copying, const ports::MigrationProgress& progress,
                          Context& context) {
+  if (progress.mirrored) {
+    if (*progress.mirrored > copying.mirrored) copying.since = context.now;
+    copying.mirrored = *progress.mirrored;
+    if (aborted_) context.ask(MigrationEffect::abort);
+    return;
+  }
   const ConvergenceStep step = copying.convergence.take(
       context.now, progress, {context.settings, plan_.memory, may_be_postcopy(plan_.method.mode)});
   if (aborted_) return context.ask(MigrationEffect::abort);

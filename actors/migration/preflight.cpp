@@ -92,6 +92,7 @@ bool is_left_to_manager(const Move& move, const ports::ResourceStatus& status) {
 
 // A probe has just read the VM's definition. The host info may be older, and has only the blockers.
 void resources(const Move& move, Report& report) {
+  const bool has_copier = copies_disks(move);
   const auto add = [&](const std::optional<std::string>& unmovable,
                        const std::vector<ports::ResourceStatus>& statuses) {
     if (unmovable && !report.said(*unmovable))
@@ -99,7 +100,8 @@ void resources(const Move& move, Report& report) {
                  "its host says: {}", in_quotes(*unmovable));
     for (const ports::ResourceStatus& status : statuses)
       if (auto finding = examine(move, without_useless_taint(move, status));
-          finding && !is_left_to_manager(move, status))
+          finding && !is_left_to_manager(move, status) &&
+          !(has_copier && is_left_to_copier(move.allowed, status)))
         report.add(*std::move(finding));
   };
   if (const ports::ProbeResult* probe = move.source.probe) {
@@ -110,6 +112,35 @@ void resources(const Move& move, Report& report) {
                       "it has too many disks and backing files to check them all");
   }
   if (const ports::InventoryVm* vm = listed(move)) add(vm->unmovable, vm->attachments.blockers);
+}
+
+// The room is only known roughly, and the copier has the last word.
+void room_for_disks(const Move& move, const ports::DiskRoom& room, Report& report) {
+  const ports::InventoryVm* vm = listed(move);
+  if (!vm || !vm->attachments.local_disks) return;
+  const auto& [size, folder] = *vm->attachments.local_disks;
+  if (!room.folders.contains(folder) || size <= room.folders.at(folder)) return;
+  Kib with_old_copies = room.folders.at(folder) * 9 / 8;
+  for (const ports::DiskRecord& record : move.target.info->disks.value_or({}))
+    with_old_copies += record.copy_size;
+  if (size > with_old_copies)
+    report.add(no, Check::disk, "make room there",
+               "{} has too little space for its local disks in {}, if a tenth is to stay free",
+               move.target.host.text, as_name(folder));
+}
+
+// The VM must wait on its target until that host owns the disks, and a postcopy cannot wait.
+void local_disks(const Move& move, Report& report) {
+  if (!copies_disks(move)) return;
+  for (const HostSide* side : {&move.source, &move.target})
+    if (facts_of(*side) && !facts_of(*side)->copier)
+      report.add(
+          no, Check::disk,
+          "upgrade nemuri-agent there, and type `systemctl enable --now nemuri-copier.socket`",
+          "it has local disks, and {} has no copier", side->host.text);
+  if (const HostFacts* there = facts_of(move.target); there && there->copier)
+    room_for_disks(move, *there->copier, report);
+  report.add(precopy, Check::disk, "nothing to do", "it takes its local disks along");
 }
 
 void libvirt(const Move& move, Report& report) {
@@ -309,11 +340,11 @@ void agent(const Move& move, Report& report) {
                  side->host.text);
 }
 
-constexpr std::array kChecks{blockers,      resources,      libvirt,    qemu,    equal_versions,
-                             lock_manager,  emulation,      guest_kind, cpu,     userfaultfd,
-                             default_pages, memory_budgets, huge_pages, memory,  name,
-                             half_started,  saved_before,   same_host,  address, closed_ports,
-                             handshake,     rekey,          clock,      agent};
+constexpr std::array kChecks{blockers,       resources,     local_disks,    libvirt,    qemu,
+                             equal_versions, lock_manager,  emulation,      guest_kind, cpu,
+                             userfaultfd,    default_pages, memory_budgets, huge_pages, memory,
+                             name,           half_started,  saved_before,   same_host,  address,
+                             closed_ports,   handshake,     rekey,          clock,      agent};
 
 std::optional<Finding> first_finding(const Move& move, Severity min) {
   Report report{move, min};
@@ -330,6 +361,16 @@ bool precopy_is_safe(const Move& move) {
   if (move.is_paused) return true;  // the fault is in how QEMU tracks the writes of a guest
   const ports::HostCapabilities* source = move.source.capabilities;
   return move.vm.virt != "qemu" || !source || source->qemu_version >= kEmulatedPrecopy;
+}
+
+bool copies_disks(const Move& move) {
+  if (!move.may_copy_disks || move.by_manager) return false;
+  const auto any_in = [&](const std::vector<ports::ResourceStatus>& all) {
+    return std::ranges::any_of(all, [&](const auto& one) { return needs_copy(move.allowed, one); });
+  };
+  if (move.source.probe) return any_in(move.source.probe->resources);
+  const ports::InventoryVm* vm = listed(move);
+  return vm && any_in(vm->attachments.blockers);
 }
 
 std::string version_text(std::int64_t number) {
@@ -381,8 +422,8 @@ ports::MigrationMode safe_mode(const Move& move) {
   if (move.mode == MigrationMode::precopy) return move.mode;
   if (!precopy_is_safe(move)) return MigrationMode::postcopy;
   Report report{move, precopy};
-  for (const auto check :
-       {blockers, default_pages, libvirt, qemu, equal_versions, lock_manager, userfaultfd, rekey})
+  for (const auto check : {blockers, local_disks, default_pages, libvirt, qemu, equal_versions,
+                           lock_manager, userfaultfd, rekey})
     check(move, report);
   return report.found().empty() ? move.mode : MigrationMode::precopy;
 }

@@ -83,9 +83,13 @@ struct Move {
   ports::MigrationMode mode = ports::MigrationMode::automatic;
   bool is_paused = false;              ///< its agent has paused the VM
   std::vector<std::string> allowed{};  ///< VmRule::allow of the VM's rules
-  bool by_manager = false;  ///< another manager migrates the VM, and prepares the target for it
-  bool wants_tls = true;    ///< the setting `migration.tls`
+  bool by_manager = false;      ///< another manager migrates the VM, and prepares the target for it
+  bool wants_tls = true;        ///< the setting `migration.tls`
+  bool may_copy_disks = false;  ///< the setting `migration.local_disks`
 };
+
+/// True if the VM has a local disk that nemuri would copy to the target.
+bool copies_disks(const Move& move);
 
 /// All findings, the most severe first.
 std::vector<Finding> examine(const Move& move);

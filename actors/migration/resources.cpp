@@ -55,7 +55,8 @@ Problem problem_of(Condition condition) {
       return {"{host} may not open {it}", "give all hosts the same rights on the storage"};
     case Condition::local_file:
       return {"{it} is a local disk of {host}",
-              "put it on storage that all hosts share, such as NFS, GlusterFS or Ceph"};
+              "put it on storage that all hosts share, such as NFS, GlusterFS or Ceph; or set "
+              "migration.local_disks"};
     case Condition::exported_file:
       return {
           "{host} exports {it} by NFS, but uses it as a local disk, which libvirt does not migrate",
@@ -64,7 +65,8 @@ Problem problem_of(Condition condition) {
           "13) also takes the folder as `shared_filesystems` in qemu.conf"};
     case Condition::local_device:
       return {"{it} is a local disk of {host}",
-              "put it on storage that all hosts share; if all hosts have this very device, {rule}"};
+              "put it on storage that all hosts share, or set migration.local_disks; if all hosts "
+              "have this very device, {rule}"};
     case Condition::local_network:
       return {"{it} on {host} is not bridged to the LAN, so the VM would lose its connections",
               "use a bridge with a network card; to move the VM anyway, {rule}"};
@@ -224,6 +226,21 @@ std::optional<std::string> lost_mount_of(const HostSide& host, const ResourceSta
 }
 
 }  // namespace
+
+bool needs_copy(const std::vector<std::string>& allowed, const ResourceStatus& status) {
+  const Resource& disk = status.resource;
+  if (!is_storage(disk.kind)) return false;
+  return status.condition == Condition::local_file ||
+         (status.condition == Condition::local_device && !disk.shareable &&
+          !is_named(allowed, disk.id, {}));
+}
+
+bool is_left_to_copier(const std::vector<std::string>& allowed, const ResourceStatus& status) {
+  const Resource& disk = status.resource;
+  const bool is_file = disk.kind == ResourceKind::file || disk.kind == ResourceKind::volume;
+  return needs_copy(allowed, status) ||
+         (is_file && !disk.writable && status.condition == Condition::ok && status.backend.empty());
+}
 
 std::optional<Finding> examine_start(const HostSide& host, const ResourceStatus& status) {
   if (const auto mount = lost_mount_of(host, status)) {

@@ -12,6 +12,12 @@ namespace actors::preflight {
 /// None: nothing speaks against the migration.
 std::optional<Finding> examine(const Move& move, const ports::ResourceStatus& at_source);
 
+/// True for a local disk that the VM must take along. `allowed`: as in Move.
+bool needs_copy(const std::vector<std::string>& allowed, const ports::ResourceStatus& status);
+/// True for that, and for a local file that the VM only reads. The copier checks both kinds itself.
+bool is_left_to_copier(const std::vector<std::string>& allowed,
+                       const ports::ResourceStatus& status);
+
 /// Judges one resource of a VM that is about to start on this host. Unlike a migration, a start may
 /// use what only this host has. None: it works. The finding has a backend if the fault may be one
 /// of the host, and so may end by itself soon after a boot.

@@ -4,6 +4,7 @@
 
 #include "actors/policy/tuning.h"
 #include "actors/pool/departure.h"
+#include "actors/pool/local_disks.h"
 #include "actors/pool/memory.h"
 
 namespace actors {
@@ -43,7 +44,18 @@ void guess_own_use(std::span<HostView> hosts) {
 }
 
 bool stays_for_long(reactor::Instant now, const Migration* migration) {
-  return migration && migration->precopy() && migration->time_left(now) > tuning::kPeakHorizon;
+  return migration && (migration->precopy() || migration->phase() == Phase::copying_disks) &&
+         migration->time_left(now) > tuning::kPeakHorizon;
+}
+
+bool is_slow(const Pool& pool, const VmId& vm) {
+  if (!copies_disks(pool, vm)) return false;
+  return pool.vms.at(vm).attachments.local_disks.value_or({}).size > tuning::kSlowDisks;
+}
+
+std::int64_t slow_vms_on(const Pool& pool, const Host& host) {
+  if (!moves_local_disks(pool.settings)) return 0;
+  return std::ranges::count_if(host.use.sorted, [&](const VmId& vm) { return is_slow(pool, vm); });
 }
 
 }  // namespace
@@ -78,6 +90,7 @@ HostView ClusterView::read(const Host& host) const {
           .capacity = pool_.capacity(host),
           .watts = watts_of(host),
           .vms = std::ssize(host.use.residents) + std::ssize(host.starts),
+          .slow_vms = slow_vms_on(pool_, host),
           .free_tickets = host.terms.admission.tickets,
           .rank = ready_rank(host),
           .usable = actor.info() && takes_vms(host),
@@ -217,6 +230,7 @@ void ClusterView::count(const VmView& vm, HostView& host, std::int64_t times) {
   }
   host.unclaimed -= vm.memory * times;
   host.vms += times;
+  if (is_slow(pool_, vm.id)) host.slow_vms += times;
   if (vm.from && vm.from != &host) host.free_tickets -= times;
   const auto sum = host_series_.find(&host);
   if (sum == host_series_.end()) return;
@@ -265,21 +279,22 @@ std::vector<Move> ClusterView::moves() const {
 // `vm` is null for a VM that does not exist yet. To wait for a ticket is cheaper than a wake. A
 // host that refuses to sleep is always awake, and would collect VMs.
 HostView* ClusterView::best(const CpuDemand& cpu, Kib memory, const Bindings& bindings,
-                            const VmActor* vm, const auto& may_go_to) {
+                            const VmView* vm, const auto& may_go_to) {
   const Load need{cpu.now, memory};
   HostView* best = nullptr;
-  std::tuple<bool, bool, bool, bool, bool, ReadyRank, bool, bool, Milliwatts, std::int64_t,
+  std::tuple<bool, bool, bool, bool, bool, bool, ReadyRank, bool, bool, Milliwatts, std::int64_t,
              std::int64_t>
       lowest;
   for (HostView& host : hosts()) {
     if (!host.usable || !host.fits(need, bindings)) continue;
     const bool used = host.is_in_use();
     const bool rotate = pool_.settings.power.rotate && !host.awake;
-    const decltype(lowest) rank{vm && vm->failed_to_reach(host.host->name()),
+    const decltype(lowest) rank{vm && vm->vm->actor.failed_to_reach(host.host->name()),
                                 host.vms > 0 && host.cpu.usual + cpu.usual > host.max.cpu,
                                 pool_.reboot.will_empty(host.host->name()),
                                 !used,
                                 host.refused_sleep,
+                                !vm || !has_old_copy(*host.host, vm->id),
                                 host.rank,
                                 memory > host.unclaimed,
                                 !host.has_ticket(),
@@ -303,7 +318,7 @@ HostView* ClusterView::place(VmView& vm, Partners partners) {
     cpu.add(each->cpu);
     memory += each->memory;
   }
-  return best(cpu, memory, bindings, &vm.vm->actor, [&](const HostView& host) {
+  return best(cpu, memory, bindings, &vm, [&](const HostView& host) {
     const auto& max = host.host->terms.admission.vms;
     if (group.size() > 1 && cpu.now > host.max.cpu) return false;  // even if the host is empty
     const auto may_go = [&](const VmView* each) { return !why_not(*each, host, partners); };

@@ -35,6 +35,7 @@ struct HostView {
   Mcores capacity;
   HostWatts watts;
   std::int64_t vms = 0;
+  std::int64_t slow_vms = 0;      ///< those whose local disks keep them from leaving quickly
   std::int64_t free_tickets = 0;  ///< negative if VMs wait for one
   ReadyRank rank{};               ///< only if it is `usable`
   bool usable = false;            ///< see takes_vms()
@@ -145,7 +146,7 @@ class ClusterView {
   Kib cold_of(const VmView& vm, const HostView& host) const;
   void put(VmView& vm, HostView* to);
   void count(const VmView& vm, HostView& host, std::int64_t times);
-  HostView* best(const CpuDemand& cpu, Kib memory, const Bindings& bindings, const VmActor* vm,
+  HostView* best(const CpuDemand& cpu, Kib memory, const Bindings& bindings, const VmView* vm,
                  const auto& may_go_to);
 
   reactor::Instant now_;

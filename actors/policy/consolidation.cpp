@@ -97,8 +97,9 @@ Instant Consolidation::pays_at(const HostView& host) const {
 // The longer a host has been as it is, the longer it is likely to stay so.
 Duration Consolidation::horizon(const HostView& host) const {
   const Duration age = cluster_.now() - std::max(last_arrival(host), began_);
-  return tuning::kDrainHorizon +
-         std::min(age + cluster_.settings().assumed_quiet, tuning::kMaxHorizonBonus);
+  const Duration limit =
+      host.slow_vms > 0 ? tuning::kMaxHorizonBonusForDisks : tuning::kMaxHorizonBonus;
+  return tuning::kDrainHorizon + std::min(age + cluster_.settings().assumed_quiet, limit);
 }
 
 // Ranks the drains by what they are likely to save.

@@ -4,6 +4,8 @@
 #include <bit>
 #include <utility>
 
+#include "actors/pool/local_disks.h"
+
 namespace actors {
 
 namespace {
@@ -35,6 +37,10 @@ std::int64_t expected_excess(std::int64_t mean, std::int64_t variance, std::int6
   const auto step = static_cast<std::size_t>(place / kFine);
   const std::int64_t loss = kLoss[step] - (kLoss[step] - kLoss[step + 1]) * (place % kFine) / kFine;
   return sure + deviation * loss / 100;
+}
+
+std::int64_t slowness_of(const HostView& host) {
+  return 2 * host.slow_vms > host.vms ? tuning::kSlowRiskFactor : 1;
 }
 
 }  // namespace
@@ -129,7 +135,8 @@ Cost CostModel::smooth(const HostView& host, const CpuDemand& cpu) const {
     out.shortage += price(cpu.now.count - std::min(relieved, limit));
   if (shortage_ == Shortage::present) return out;
   const std::int64_t ucores = expected_excess(load + cpu.rise.count, cpu.variance, limit);
-  out.shortage += core_ * risk_pct_ / 100 * std::min(ucores, kMaxMcores * 1'000) / 1'000'000;
+  out.shortage += core_ * risk_pct_ / 100 *
+                  std::min(ucores * slowness_of(host), kMaxMcores * 1'000) / 1'000'000;
   return out;
 }
 
@@ -151,7 +158,8 @@ Cost CostModel::of(const HostView& host, std::span<VmView* const> vms, std::int6
   }
   const Peaks peaks = peaks_of(sum, overload_limit(host));
   out.shortage +=
-      price(peaks.expected.count * peak_pct_ / 100 + peaks.possible.count * risk_pct_ / 100);
+      price((peaks.expected.count * peak_pct_ / 100 + peaks.possible.count * risk_pct_ / 100) *
+            slowness_of(host));
   return out;
 }
 
@@ -165,8 +173,24 @@ Millijoules CostModel::migration(const VmView& vm) const {
   const bool at_once = postcopy_pays(transfer, vm.cpu.now, lack);
   const MigrationCost cost =
       cost_of(transfer, at_once ? ports::MigrationMode::postcopy : transfer.mode);
-  return migration(cost.takes) +
+  return migration(cost.takes - transfer.disk_time()) + of_disks(transfer) +
          Millijoules{core_.count * (cost.loss(vm.cpu.now, lack) / 10) / 100};
+}
+
+// The source stays on for the copy, and the target's SSD wears.
+Millijoules CostModel::of_disks(const Transfer& transfer) const {
+  return idle_ * transfer.disk_time() +
+         tuning::kWearOfGib * (transfer.disks_sent.count / 1'024) / 1'024;
+}
+
+Millijoules CostModel::surcharge(const VmView& vm, const HostView& to) const {
+  const Transfer& at_best = cluster_.transfer(vm);
+  if (at_best.disks_sent == at_best.disks || has_old_copy(*to.host, vm.id)) return {};
+  Transfer whole = at_best;
+  whole.disks_sent = whole.disks;
+  const MigrationCost delay{.until_switch = whole.disk_time() - at_best.disk_time()};
+  const std::int64_t loss = delay.loss(vm.cpu.now, vm.from->host->load.demand().lack);
+  return of_disks(whole) - of_disks(at_best) + Millijoules{core_.count * (loss / 10) / 100};
 }
 
 // Both hosts are busy with the migration.

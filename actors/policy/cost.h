@@ -60,6 +60,8 @@ class CostModel {
   static Milliwatts to_keep_on(const HostView& host);
   /// Includes the CPU that the VM's host lacks until the VM has left.
   Millijoules migration(const VmView& vm) const;
+  /// How much more that costs to this host, because it has no old copy of the VM's local disks.
+  Millijoules surcharge(const VmView& vm, const HostView& to) const;
   /// Only the part that every migration has.
   Millijoules migration(Duration takes) const;
   /// True if an empty host is worth its idle power, even if it saves only one boot a day.
@@ -67,6 +69,7 @@ class CostModel {
 
  private:
   Cost smooth(const HostView& host, const CpuDemand& cpu) const;
+  Millijoules of_disks(const Transfer& transfer) const;
   Mcores overload_limit(const HostView& host) const;
   Milliwatts price(std::int64_t lacking_mcores) const;
 

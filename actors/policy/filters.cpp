@@ -32,6 +32,11 @@ Verdict doubt(const Placement& it) {
   return why_in_doubt(it.pool, it.target.name());
 }
 
+Verdict unsettled_disks(const Placement& it) {
+  if (!it.target.unsettled_disks.contains(it.vm)) return {};
+  return refusal(it, ReasonCode::disks_at_work);
+}
+
 Verdict inhibitors(const Placement& it) {
   const Inhibitor* one = it.new_vm ? nullptr : keeps_out(it.pool, it.target);
   return one ? Verdict{one->reason()} : std::nullopt;
@@ -67,6 +72,15 @@ Verdict upgrade(const Placement& it) {
                                            : std::nullopt;
 }
 
+// What the copiers have refused before, such as a file of the same name on the target.
+Verdict disk_refusals(const Placement& it) {
+  if (it.new_vm || it.asker == Asker::holder) return {};
+  for (const DiskRefusal& no : it.pool.vms.at(it.vm).disk_refusals)
+    if (no.target.text.empty() || no.target == it.target.name())
+      return refusal(it, ReasonCode::disks_refused, no.why);
+  return {};
+}
+
 // What earlier target checks have found about disks and networks.
 Verdict rejections(const Placement& it) {
   if (it.asker == Asker::holder) return {};
@@ -92,9 +106,9 @@ Verdict way_back(const Placement& it) {
   return refusal(it, ReasonCode::no_way_back);
 }
 
-// An operator may overrule the last two.
-constexpr std::array kFilters{usable, room,         doubt,   inhibitors, cloud,
-                              rules,  capabilities, upgrade, rejections, way_back};
+// An operator may overrule the last three.
+constexpr std::array kFilters{usable, room,         doubt,   unsettled_disks, inhibitors, cloud,
+                              rules,  capabilities, upgrade, disk_refusals,   rejections, way_back};
 
 }  // namespace
 

@@ -19,6 +19,12 @@ void best_first(std::vector<std::pair<Rank, Item>>& items, const auto& take) {
   }
 }
 
+// Lets a cost that comes once count in the choice between targets.
+Milliwatts rate_of(const Cost& cost) {
+  return cost.rate() +
+         Milliwatts{cost.migrations.count / (tuning::kDrainHorizon / std::chrono::seconds{1})};
+}
+
 }  // namespace
 
 Packer::Packer(ClusterView& cluster, Shortage shortage)
@@ -68,6 +74,14 @@ bool Packer::allows(const Group& group, const HostView& to) const {
              group.vms, [&](const VmView* vm) { return cluster_.why_not(*vm, to).has_value(); });
 }
 
+Millijoules Packer::surcharge(const Group& group, const HostView& to) const {
+  Millijoules out;
+  if (!cluster_.settings().migration.local_disks) return out;
+  for (const VmView* vm : group.vms)
+    if (vm->host == vm->from) out += model_.surcharge(*vm, to);
+  return out;
+}
+
 // Rates the host that was opened last, and the next hosts after the group's own that have room.
 std::optional<Packer::Target> Packer::best_target(const Group& group, bool doubtful_too) {
   if (targets_.empty()) return std::nullopt;
@@ -108,14 +122,15 @@ std::optional<Packer::Target> Packer::best_of(const std::vector<HostView*>& host
     CpuDemand sum = host->cpu;
     sum.add(group.cpu);
     const Milliwatts more = model_.estimate(*host, sum) - model_.estimate(*host, host->cpu);
-    candidates.emplace_back(rank_of(*host, more), host);
+    candidates.emplace_back(rank_of(*host, rate_of({more, {}, surcharge(group, *host)})), host);
   }
   std::optional<Target> best;
   std::size_t tried = 0;
   best_first(candidates, [&](HostView* host) {
     if (!allows(group, *host)) return true;
-    const Cost cost = model_.of(*host, group.vms) - model_.of(*host);
-    if (!best || rank_of(*host, cost.rate()) < rank_of(*best->host, best->cost.rate()))
+    const Cost cost = model_.of(*host, group.vms) - model_.of(*host) +
+                      Cost{.migrations = surcharge(group, *host)};
+    if (!best || rank_of(*host, rate_of(cost)) < rank_of(*best->host, rate_of(best->cost)))
       best = {host, cost};
     return ++tried < tuning::kTargetsTried;
   });
@@ -125,9 +140,10 @@ std::optional<Packer::Target> Packer::best_of(const std::vector<HostView*>& host
 void Packer::move(const Group& group, HostView& to, Motive motive, const Why& why) {
   HostView& from = group.host();
   const Cost before = model_.of(from) + model_.of(to);
+  const Millijoules migrations = group.migrations + surcharge(group, to);
   for (VmView* vm : group.vms)
     cluster_.move(*vm, to, motive, why(*vm));
-  cost_ = cost_ + model_.of(from) + model_.of(to) - before + Cost{.migrations = group.migrations};
+  cost_ = cost_ + model_.of(from) + model_.of(to) - before + Cost{.migrations = migrations};
 }
 
 // Tries the hosts that lack the least memory for the group.

@@ -71,6 +71,7 @@ class Packer {
 
   std::vector<Group> groups_on(const HostView& host, Motive motive);
   bool is_doubtful(const Group& group, const HostView& to) const;
+  Millijoules surcharge(const Group& group, const HostView& to) const;
   bool allows(const Group& group, const HostView& to) const;
   std::optional<Target> best_target(const Group& group, bool doubtful_too);
   std::optional<Target> best_of(const std::vector<HostView*>& hosts, const Group& group);

@@ -7,6 +7,7 @@
 #include "actors/base/text.h"
 #include "actors/policy/cluster_view.h"
 #include "actors/pool/inhibited.h"
+#include "actors/pool/local_disks.h"
 #include "actors/pool/start_checks.h"
 
 namespace actors::repair {
@@ -84,10 +85,12 @@ class Assessor {
     vm.leaving = was_left_behind(one.vm) ? std::nullopt : leaving_;
     vm.is_failover = findings_.question.cause == RepairCause::failover;
     const bool for_start = findings_.question.cause == RepairCause::start;
-    if (for_start && vm.copies.size() == 1) {
+    const bool is_of_one_vm = findings_.question.is_move() && !findings_.question.host;
+    if (is_of_one_vm && vm.copies.size() == 1) {
       vm.leaving = vm.copies.front().host;
-      if (vm.work == Work::starts) vm.work = Work::none;  // that start has asked
+      if (for_start && vm.work == Work::starts) vm.work = Work::none;  // that start has asked
     }
+    vm.copies_disks = copies_disks_;
     vm.room = room_for(one);
     if (!vm.room) vm.why_no_room = first_lack(vm.leaving);
     if (findings_.question.is_move() && !may_move_unasked(pool_, one, for_start)) return;
@@ -98,14 +101,29 @@ class Assessor {
  private:
   void check_hosts(const Case& one) {
     suitability_ = {};
-    if (const KeptDefinition* newest = newest_of(definitions_, one))
+    copies_disks_ = false;
+    const KeptDefinition* newest = newest_of(definitions_, one);
+    if (!newest) return;
+    const auto resources = with_shared_state(newest->summary, findings_.survey).resources;
+    suitability_ = {pool_, findings_.survey, resources, newest->host};
+    copies_disks_ = suitability_.local_disk() && may_copy_disks_from(newest->host);
+    if (copies_disks_)
       suitability_ = {pool_, findings_.survey,
-                      with_shared_state(newest->summary, findings_.survey).resources, newest->host};
+                      without_local_disks(resources, findings_.survey, newest->host), newest->host};
+  }
+
+  // A start does not wait for a copy of disks.
+  bool may_copy_disks_from(const HostId& home) const {
+    const RepairQuestion& question = findings_.question;
+    return moves_local_disks(pool_.settings) && question.is_move() &&
+           question.cause != RepairCause::start && has_copier(pool_.hosts.at(home));
   }
 
   DefinitionSummary summary_of(const KeptDefinition& definition) const {
     DefinitionSummary out = with_shared_state(definition.summary, findings_.survey);
-    if (out.tie.empty() && definition.unmovable)
+    const bool is_lifted = copies_disks_ && definition.unmovable &&
+                           definition.unmovable->starts_with(ports::kHasLocalDisk);
+    if (out.tie.empty() && definition.unmovable && !is_lifted)
       out.tie = "is bound to that host: " + *definition.unmovable;
     if (const auto& disk = suitability_.local_disk(); out.tie.empty() && disk)
       out.tie = "is bound to that host: it has the local disk " + in_quotes(*disk);
@@ -125,6 +143,8 @@ class Assessor {
   bool may_get(const Case& one, const Host& host) const {
     if (host.name() == one.facts.leaving) return false;
     if (!findings_.question.is_move()) return true;
+    if (host.name() != findings_.question.to.value_or(host.name())) return false;
+    if (copies_disks_ && !has_copier(host)) return false;
     const auto home = pool_.hosts.find(one.facts.leaving.value_or(HostId{}));
     if (home != pool_.hosts.end() && has_older_qemu(host, home->second)) return false;
     const bool is_start = findings_.question.cause == RepairCause::start;
@@ -255,7 +275,7 @@ class Assessor {
   std::optional<HostId> room_for(const Case& one) {
     if (findings_.rooms.contains(one.vm)) return findings_.rooms.at(one.vm);
     const HostView* last = view_of(one.facts.kept_from);
-    if (last && last->usable && one.facts.kept_from != one.facts.leaving)
+    if (last && last->usable && one.facts.kept_from != one.facts.leaving && !findings_.question.to)
       return one.facts.kept_from;
     const auto* needs = needs_of(one);
     if (!needs) return std::nullopt;
@@ -327,7 +347,9 @@ class Assessor {
   const Findings& findings_;
   const Duration wall_;
   std::optional<HostId> dead_, leaving_;
-  Suitability suitability_;  ///< for the VM that is being judged
+  // These two are about the VM that is being judged.
+  Suitability suitability_;
+  bool copies_disks_ = false;
   ClusterView cluster_;
 };
 
@@ -416,7 +438,7 @@ Work work_on(const Pool& pool, const VmId& vm, const std::optional<HostId>& dead
   for (const auto& [id, host] : pool.hosts)
     if (host.starts.contains(vm) && !is_dead(pool, id, dead)) return Work::starts;
   const Migration* migration = pool.migration_of(vm);
-  if (!migration) return Work::none;
+  if (!migration) return settles_disks(pool, vm) ? Work::repairs : Work::none;
   const MigrationPlan& plan = migration->plan();
   if (is_dead(pool, plan.source, dead)) return Work::none;
   if (migration->phase() == Phase::restarting) return Work::repairs;
@@ -433,7 +455,7 @@ std::optional<HostId> host_to_read(const Knowledge& known, const RepairQuestion&
 }
 
 void open_cases(const Knowledge& known, std::optional<ports::Power> power, Findings& findings) {
-  const auto& [asked_host, vm, options, cause] = findings.question;
+  const auto& [asked_host, vm, options, cause, to] = findings.question;
   const std::optional<HostId> host = host_to_read(known, findings.question);
   if (!host) return findings.cases.push_back({vm});
   const HostFacts facts = host_facts(known, *host, power, findings.as_if_off);

@@ -28,6 +28,15 @@ std::vector<Resource> with_backing_files(std::vector<Resource> resources, const 
   return resources;
 }
 
+std::vector<Resource> without_local_disks(std::vector<Resource> resources, const Survey& survey,
+                                          const HostId& home) {
+  std::erase_if(resources, [&](const Resource& one) {
+    const ResourceStatus* status = status_in(survey, home, one);
+    return status && preflight::is_left_to_copier({}, *status);
+  });
+  return resources;
+}
+
 Suitability::Suitability(const Pool& pool, const Survey& survey,
                          const std::vector<Resource>& resources,
                          const std::optional<HostId>& home) {

@@ -18,6 +18,9 @@ const ports::ResourceStatus* status_in(const Survey& survey, const std::optional
 /// Adds the backing files that the survey has found below these disks.
 std::vector<ports::Resource> with_backing_files(std::vector<ports::Resource> resources,
                                                 const Survey& survey);
+/// Leaves out the disks that the copier would bring from this host.
+std::vector<ports::Resource> without_local_disks(std::vector<ports::Resource> resources,
+                                                 const Survey& survey, const HostId& home);
 /// The question whether a host has this file with a VM's state, and whether other hosts share it.
 inline ports::Resource as_resource(const std::string& state_file) {
   return {.id = state_file, .writable = true};

@@ -102,6 +102,17 @@ inline constexpr std::int64_t kSmallerMemoryPct = 50;  // huge_vm_short_peaks
 /// emptied.
 inline constexpr Milliwatts kCostStep{1'000};  // planetlab_equal
 
+// ---- Local disks.
+
+/// The wear of an SSD for each GiB that is written: 0.12 EUR for a TB, at 0.30 EUR for a kWh.
+inline constexpr Millijoules kWearOfGib{1'500'000};
+/// A VM is slow if its local disks are larger than this.
+inline constexpr Kib kSlowDisks{2 << 20};
+/// A shortage counts so many times on a host with mostly slow VMs, because it lasts for longer.
+inline constexpr std::int64_t kSlowRiskFactor = 20;  // business_jul with local disks
+/// kMaxHorizonBonus for a host with slow VMs. Their first copy may pay only after days.
+inline constexpr Duration kMaxHorizonBonusForDisks = 168h;
+
 // ---- Swap.
 
 /// A VM prefers a host on which all guests fit into RAM, unless that costs so much more.

@@ -7,6 +7,7 @@
 #include "actors/base/json_text.h"
 #include "actors/base/text.h"
 #include "actors/pool/inhibited.h"
+#include "actors/pool/local_disks.h"
 #include "actors/pool/pool.h"
 #include "actors/pool/reachability.h"
 
@@ -56,6 +57,11 @@ std::string needed_lost_mounts(const Pool& pool, const Host& host) {
       out += (out.empty() ? "" : ", ") + in_quotes(mount.first) + " (" + mount.second + ")";
   }
   return out;
+}
+
+const char* why_not_stuck(const Host& host) {
+  if (host.use.residents.empty()) return "it is empty";
+  return host.actor.in_maintenance() ? "a VM leaves it" : "its maintenance has ended";
 }
 
 // Returns a line for each VM that migrates, although this controller has no migration of it.
@@ -151,11 +157,11 @@ void Alerts::watch(Instant now, const Pool& pool, const Host& host, bool leads) 
                       residents > 0 ? kVmsAreSilent : kPeerIsLate);
   else
     over(AlertKind::unreachable, actor.answers() ? "it answers again" : "see nemuri status");
-  if (actor.in_maintenance() && residents > 0)
+  if (actor.in_maintenance() && residents > 0 && !moves_disks_now(pool, host.name()))
     raise_if_it_lasts(AlertKind::maintenance_stuck, {maintenance_stuck, {residents}, name}, now,
                       kNoVmLeaves);
   else
-    over(AlertKind::maintenance_stuck, residents > 0 ? "its maintenance has ended" : "it is empty");
+    over(AlertKind::maintenance_stuck, why_not_stuck(host));
   if (exhausted)
     raise_if_it_lasts(AlertKind::out_of_memory, {memory_exhausted, {}, name}, now, {});
   else if (stays_short)
@@ -269,6 +275,8 @@ void Alerts::take_vm(Instant now, const Change& change) {
   if (!is_gone || code == autostart_over) clear(AlertKind::not_started, change.id, change.reason);
   if (code == paused_by_io_error) raise(AlertKind::io_error, change, now, now);
   if (is_gone || code == io_error_over) clear(AlertKind::io_error, change.id, change.reason);
+  if (code == disks_unsettled) raise(AlertKind::disks, change, now, now);
+  if (code == disks_settled) clear(AlertKind::disks, change.id, change.reason);
   if (code == ping_pong) raise(AlertKind::ping_pong, change, now, now);
   if (is_gone || code == ping_pong_over) clear(AlertKind::ping_pong, change.id, change.reason);
 }

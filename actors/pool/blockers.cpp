@@ -129,6 +129,7 @@ std::string why_awake(const Pool& pool, PoolState pool_state, const Host& host) 
   if (const auto& why = host.limits.why_never_sleeps()) return "it " + to_text(*why);
   if (const Inhibitor* one = keeps_awake(pool, host)) return to_text(one->reason());
   if (host.use.moves > 0) return "needed by a migration";
+  if (!host.unsettled_disks.empty()) return "it has not finished the move of a VM's local disks";
   if (host.limits.allocated && host.use.residents.empty())
     return "the manager of the VMs has an allocation here";
   if (const auto vms = Pool::needed_by(host); vms > 0)

@@ -2,6 +2,7 @@
 
 #include "actors/pool/blockers.h"
 #include "actors/pool/inhibited.h"
+#include "actors/pool/local_disks.h"
 
 namespace actors {
 
@@ -36,7 +37,17 @@ Objection source_can_send(const Departure& it) {
   return why_source_keeps(it.pool, it.vm);
 }
 
-constexpr std::array kChecks{source_is_awake, no_inhibitor, actor_agrees, source_can_send};
+// The list of its files needs the metadata of its snapshots, so that must be back, too.
+Objection disks_are_settled(const Departure& it) {
+  const HostId& home = actor_of(it).host();
+  const bool is_settled = !it.pool.hosts.at(home).unsettled_disks.contains(it.vm) &&
+                          !(it.pool.restores.contains(it.vm) && copies_disks(it.pool, it.vm));
+  if (is_settled) return {};
+  return Reason{.code = ReasonCode::disks_at_work, .about = home.text};
+}
+
+constexpr std::array kChecks{source_is_awake, no_inhibitor, actor_agrees, disks_are_settled,
+                             source_can_send};
 
 }  // namespace
 

@@ -52,6 +52,11 @@ const Inhibitor* keeps_definition(const Pool& pool, const VmId& vm, const HostId
   return strongest(pool.inhibitors.of(vm), forbids, strongest(pool.inhibitors.of(host), forbids));
 }
 
+const Inhibitor* stops_disk_copy(const Pool& pool, const VmId& vm, const HostId& source) {
+  const auto forbids = [](const Inhibitor& one) { return one.what == Inhibit::all; };
+  return strongest(pool.inhibitors.of_pool(), forbids, keeps_definition(pool, vm, source, true));
+}
+
 const Inhibitor* keeps_out(const Pool& pool, const Host& host) {
   return strongest(pool.inhibitors.of(host.name()),
                    [](const Inhibitor& one) { return one.what == Inhibit::all; });

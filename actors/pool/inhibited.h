@@ -14,6 +14,9 @@ const Inhibitor* keeps_in_place(const Pool& pool, const VmId& vm, Motive motive)
 /// count, because one of them may be that start.
 const Inhibitor* keeps_definition(const Pool& pool, const VmId& vm, const HostId& host,
                                   bool for_start);
+/// An inhibitor for which a running copy of the VM's local disks is called off. A call on the
+/// pool's socket is not worth that.
+const Inhibitor* stops_disk_copy(const Pool& pool, const VmId& vm, const HostId& source);
 /// An inhibitor that lets no VM move to the host.
 const Inhibitor* keeps_out(const Pool& pool, const Host& host);
 /// An inhibitor for which the host is woken. Skips those of VMs if VMs run there anyway.

@@ -1,5 +1,7 @@
 #include "actors/pool/migration_cost.h"
 
+#include "actors/pool/local_disks.h"
+
 namespace actors {
 
 using ports::MigrationMode;
@@ -17,6 +19,9 @@ constexpr std::int64_t kThrottledPasses = 4;
 constexpr std::int64_t kMinThrottlePct = 20, kMaxFirstThrottlePct = 80;  // the rate may be outdated
 constexpr std::int64_t kMaxStreams = 8;
 constexpr Kib kSwapReadS{200 << 10};  // by QEMU's page faults; swap.md
+// An SSD is read at this speed. So much of a disk changes between two moves; a guess.
+constexpr Kib kDiskReadS{1 << 20};
+constexpr std::int64_t kChangedDiskPct = 3;
 constexpr Duration kMaxTime = std::chrono::hours{24};
 constexpr Kib kMaxSize{std::int64_t{1} << 36};  // a host can report any number
 constexpr Mcores kMaxCpu{4'000'000};
@@ -56,7 +61,25 @@ MigrationCost by_copy(const Transfer& transfer, MigrationMode mode) {
   return {first + more, first + more, tracked + more * throttle_pct(transfer) / 100};
 }
 
+void add_local_disks(const Pool& pool, const VmId& vm, const Host* target, Transfer& out) {
+  const auto& disks = pool.vms.at(vm).attachments.local_disks;
+  if (!disks || !copies_disks(pool, vm)) return;
+  out.disks = std::min(disks->size, kMaxSize);
+  const auto kept_on = [&](const Host* host) {
+    return has_old_copy(*host, vm) ? disk_record(*host, vm)->copy_size : Kib{};
+  };
+  Kib kept = target ? kept_on(target) : Kib{};
+  for (const Host* host : target ? std::span<const Host* const>{} : pool.in_order())
+    kept = std::max(kept, kept_on(host));
+  out.disks_sent = out.disks - std::min(kept, out.disks) * (100 - kChangedDiskPct) / 100;
+}
+
 }  // namespace
+
+Duration Transfer::disk_time() const {
+  return std::max(time_for(*this, disks_sent),
+                  std::min(Duration{disks.count * 1'000 / kDiskReadS.count}, kMaxTime));
+}
 
 bool Transfer::converges() const {
   return dirty_s * 100 < link_s * kConvergesBelowPct;
@@ -81,13 +104,15 @@ Transfer transfer_of(const Pool& pool, const VmId& vm, const Host* target) {
                                                           : pool.mode_of(vm);
   const Kib link_s = pool.speed.between(source, to);
   const Kib max_s = ports::kMib * pool.settings.migration.bandwidth_mib_s;
-  return {memory,
-          std::clamp(writes.working_set, memory * kMinWorkingSetPct / 100, memory),
-          std::min(std::min(per_core, kMaxSize) * cpu.count / 1'000, memory),
-          max_s > Kib{} && mode != MigrationMode::postcopy ? std::min(link_s, max_s) : link_s,
-          mode,
-          !pool.settings.manager && !follows_paper(pool.settings),
-          std::min(source.load.guest(vm).swapped, memory)};
+  Transfer out{memory,
+               std::clamp(writes.working_set, memory * kMinWorkingSetPct / 100, memory),
+               std::min(std::min(per_core, kMaxSize) * cpu.count / 1'000, memory),
+               max_s > Kib{} && mode != MigrationMode::postcopy ? std::min(link_s, max_s) : link_s,
+               mode,
+               !pool.settings.manager && !follows_paper(pool.settings),
+               std::min(source.load.guest(vm).swapped, memory)};
+  add_local_disks(pool, vm, target, out);
+  return out;
 }
 
 std::int64_t MigrationCost::loss(Mcores cpu, Mcores lack) const {
@@ -96,7 +121,11 @@ std::int64_t MigrationCost::loss(Mcores cpu, Mcores lack) const {
 }
 
 MigrationCost cost_of(const Transfer& transfer, MigrationMode mode) {
-  return mode == MigrationMode::postcopy ? by_postcopy(transfer) : by_copy(transfer, mode);
+  if (mode == MigrationMode::postcopy) return by_postcopy(transfer);
+  MigrationCost out = by_copy(transfer, mode);
+  out.takes += transfer.disk_time();
+  out.until_switch += transfer.disk_time();
+  return out;
 }
 
 bool postcopy_pays(const Transfer& transfer, Mcores cpu, Mcores lack) {

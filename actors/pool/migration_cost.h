@@ -19,13 +19,17 @@ struct Transfer {
   ports::MigrationMode mode = ports::MigrationMode::automatic;
   bool is_tuned = true;  ///< nemuri may ask for auto-converge and for several streams
   Kib swapped{};         ///< the part of `memory` that the source must first read from its swap
+  Kib disks{};           ///< its local disks, which both hosts read
+  Kib disks_sent{};      ///< the part of them that the target lacks
 
+  /// The time for the local disks, before the memory.
+  Duration disk_time() const;
   /// False: the passes of a precopy shrink too slowly.
   bool converges() const;
   /// False: nothing that nemuri may do brings the migration to an end.
   bool arrives(Motive motive) const;
 };
-/// No `target`: to a host that is like the VM's own.
+/// No `target`: to a host that is like the VM's own, and has an old copy of its disks if any has.
 Transfer transfer_of(const Pool& pool, const VmId& vm, const Host* target = nullptr);
 
 struct MigrationCost {

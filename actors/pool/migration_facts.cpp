@@ -32,7 +32,9 @@ std::optional<HostId> completed_by(const Pool& pool, const MigrationPlan& plan, 
 
 }  // namespace
 
-ports::MigrateCall call_of(const Pool& pool, const MigrationPlan& plan) {
+ports::MigrateCall call_of(const Pool& pool, const Migration& migration) {
+  const MigrationPlan& plan = migration.plan();
+  const DiskCopy* disks = migration.disk_copy();
   const Host& target = pool.hosts.at(plan.target);
   const auto& info = target.actor.info();
   const MigrationSettings& settings = pool.settings.migration;
@@ -44,7 +46,8 @@ ports::MigrateCall call_of(const Pool& pool, const MigrationPlan& plan) {
           .postcopy_bandwidth_mib_s = settings.postcopy_bandwidth_mib_s,
           .target_uri = checked_uri(pool, target),
           .migration_address = info ? info->migration_address : std::string{},
-          .tls = settings.tls && can_encrypt(pool.hosts.at(plan.source), target)};
+          .tls = settings.tls && can_encrypt(pool.hosts.at(plan.source), target),
+          .mirrored = disks ? std::optional{disks->mirrored()} : std::nullopt};
 }
 
 ports::AgentCommand closing_command(const Pool& pool, const MigrationPlan& plan,

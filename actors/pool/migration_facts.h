@@ -6,7 +6,7 @@
 
 namespace actors {
 
-ports::MigrateCall call_of(const Pool& pool, const MigrationPlan& plan);
+ports::MigrateCall call_of(const Pool& pool, const Migration& migration);
 /// Tells the target's agent to close the migration's connection. The command expires before the
 /// next step of the recovery. Otherwise it could close the new connection of a resumed migration.
 ports::AgentCommand closing_command(const Pool& pool, const MigrationPlan& plan,

@@ -164,7 +164,8 @@ std::int64_t Pool::needed_by(const Host& host) {
       host.actor.in_maintenance() ? 0 : std::ranges::count_if(host.autostart.pending, waits);
   const std::int64_t vms = std::ssize(host.use.residents) + std::ssize(host.watched()) +
                            std::ssize(host.starts) + autostarts + std::ssize(host.use.coming) +
-                           host.use.moves + (host.in_repair ? 1 : 0);
+                           host.use.moves + (host.in_repair ? 1 : 0) +
+                           (host.use.moves == 0 && !host.unsettled_disks.empty() ? 1 : 0);
   const bool for_manager =
       (host.limits.allocated || host.limits.duty) && !host.actor.in_maintenance();
   return std::max<std::int64_t>(vms, for_manager ? 1 : 0);
@@ -294,7 +295,8 @@ std::optional<preflight::Move> Pool::move_to(const Host& target, const VmId& id)
       .is_paused = waits_for_memory(vms.at(id)),
       .allowed = rules.allowed_for(id),
       .by_manager = settings.manager.has_value(),
-      .wants_tls = settings.migration.tls};
+      .wants_tls = settings.migration.tls,
+      .may_copy_disks = settings.migration.local_disks};
 }
 
 bool Pool::index(const VmId& id) {
@@ -308,6 +310,15 @@ bool Pool::index(const VmId& id) {
   set_indexed(id, place, true);
   vm.place = std::move(place);
   return true;
+}
+
+void Pool::index_disks(Host& host) {
+  host.unsettled_disks.clear();
+  settling_.erase(host.name());
+  if (!host.info() || !host.info()->disks || host.actor.record().is_dead()) return;
+  for (const ports::DiskRecord& record : *host.info()->disks)
+    if (!is_settled(record.state)) host.unsettled_disks.insert(record.vm);
+  if (!host.unsettled_disks.empty()) settling_.insert(host.name());
 }
 
 void Pool::regroup(const VmId& id) {
@@ -374,6 +385,9 @@ void Pool::count_moves(const MigrationPlan& plan, std::int64_t by) {
 
 bool Pool::consistent() const {
   if ((repair && !repair->consistent()) || !reboot.consistent()) return false;
+  if (repair_copy && !(repair && hosts.contains(repair_copy->plan().source) &&
+                       hosts.contains(repair_copy->plan().target)))
+    return false;
   for (const RuleGroups::Group& group : rules.all())
     if (!std::ranges::all_of(group.vms, [this](const VmId& vm) { return vms.contains(vm); }))
       return false;
@@ -413,6 +427,8 @@ void Pool::rebuild_index() {
     set_indexed(id, vm.place = place_of(vm), true);
   for (const auto& [id, migration] : migrations)
     count_moves(migration.plan(), 1);
+  for (auto& [id, host] : hosts)
+    index_disks(host);
   order_hosts();
 }
 

@@ -172,6 +172,7 @@ struct Host {
   // The fields below are derived from other data.
   Occupancy use;
   HostLimits limits;
+  std::set<VmId> unsettled_disks;  ///< see Pool::index_disks()
   const HostCopies* copies = nullptr;
   std::optional<std::size_t> position;  ///< position in conf.yaml; none: it was removed
   Presence presence = Presence::excused;
@@ -225,6 +226,16 @@ struct Place {
   friend bool operator==(const Place&, const Place&) = default;
 };
 
+/// A copier has refused the move of a VM's local disks, and would do so again.
+struct DiskRefusal {
+  HostId target{};  ///< empty: any, because the source has refused
+  std::string why{};
+  reactor::Instant until{};
+  static void fields(auto& archive, auto& self) {
+    archive("target", self.target)("why", self.why)("until", self.until);
+  }
+};
+
 struct Vm {
   VmActor actor;
   std::string name;
@@ -249,7 +260,8 @@ struct Vm {
   // These two are about its last migration slot.
   bool switches_at_once = false;  ///< a postcopy was cheaper than a copy first
   bool shared_link = false;  ///< its migration was not alone, so it says nothing about the link
-  Place place;               ///< derived
+  std::vector<DiskRefusal> disk_refusals;
+  Place place;  ///< derived
 
   const std::optional<ports::Binding>& binding() const;
   /// The part of `max_memory` that is not in huge pages.
@@ -264,6 +276,7 @@ struct Vm {
     archive("switches_at_once", self.switches_at_once)("shared_link", self.shared_link);
     archive("reclaimable_kib", self.reclaimable)("away_kib", self.away);
     archive("qemu_differs", self.qemu_differs)("lack", self.lack);
+    archive("disk_refusals", self.disk_refusals);
   }
 };
 
@@ -327,6 +340,7 @@ struct Pool {
   std::map<MigrationId, Migration> migrations;  ///< not ended yet; change with add() and end()
   std::map<VmId, PendingRestore> restores;
   std::optional<Repair> repair;
+  std::optional<DiskCopy> repair_copy;  ///< the current step of `repair`, if that copies disks
   RollingReboot reboot;
   std::map<HostId, CloudNode> cloud;  ///< only for the files cloud_*; all others use Host::limits
   Inventory inventory;
@@ -341,7 +355,7 @@ struct Pool {
     archive("cpus", self.cpus)("migrations", self.migrations)("cloud", self.cloud);
     archive("restores", self.restores)("rules", self.rules)("repair", self.repair);
     archive("history", self.history)("speed", self.speed)("deferred", self.deferred);
-    archive("reboot", self.reboot);
+    archive("reboot", self.reboot)("repair_copy", self.repair_copy);
     Inventory::fields(archive, self.inventory);
     Inhibitors::fields(archive, self.inhibitors);
   }
@@ -360,6 +374,8 @@ struct Pool {
   std::int64_t slots(Slot slot) const { return slots_[static_cast<std::size_t>(slot)]; }
   /// VMs that move back and forth too often.
   const std::set<VmId>& flapping() const { return flapping_; }
+  /// The hosts that have `unsettled_disks`.
+  const std::set<HostId>& settling() const { return settling_; }
   /// Another VM that writes to this shared disk, on a host that answers.
   std::optional<VmId> other_writer(const std::string& disk, const VmId& but) const;
   /// Above 0 if a VM runs there, is coming, will start there, or still has memory there; or if its
@@ -374,6 +390,8 @@ struct Pool {
   bool is_handed_over(const VmId& vm) const {
     return is_in_repair(vm) && repair->saved().plan.question.is_move();
   }
+  /// False while another repair is at work. One that copies disks gives way.
+  bool may_begin_recovery() const { return !repair || repair_copy; }
   /// True if `repair` has steps left for the VM. nemuri then does nothing else with it.
   bool is_in_repair(const VmId& vm) const {
     return repair && std::ranges::count(repair->vms(), vm, &VmRepair::id) > 0;
@@ -428,6 +446,9 @@ struct Pool {
   /// Updates the indexes. Call it after an event to a VM's actor, or when its name or memory
   /// changed. False: nothing changed.
   bool index(const VmId& id);
+  /// Finds the VMs whose last move of local disks the host has not finished. Call this when its
+  /// info may have changed. A dead host has none.
+  void index_disks(Host& host);
   /// Call this when the labels of the VM changed.
   void regroup(const VmId& id);
   /// Replaces `settings`.
@@ -455,6 +476,7 @@ struct Pool {
   std::array<std::set<VmId>, names(VmState{}).size()> by_state_;
   std::array<std::int64_t, names(Slot{}).size()> slots_{};
   std::set<VmId> flapping_;
+  std::set<HostId> settling_;
   std::set<std::pair<std::string, VmId>> writers_;  ///< of each shared disk
   std::vector<const Host*> in_order_;
 };

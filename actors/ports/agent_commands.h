@@ -4,6 +4,7 @@
 // exactly once, on the loop, never from inside the call.
 #pragma once
 
+#include "actors/ports/disks.h"
 #include "actors/ports/done.h"
 #include "actors/ports/memory.h"
 #include "actors/ports/probe.h"
@@ -21,12 +22,13 @@ enum class CommandKind {
   probe,          ///< report the state of disks, networks and other resources
   end_autostart,  ///< take a VM off the list of those that wait for their start; has no reply
   judge_start,    ///< the answer to libvirt's hook; has no reply
-  plan_memory     ///< replaces the last MemoryPlan; has no reply
+  plan_memory,    ///< replaces the last MemoryPlan; has no reply
+  disks           ///< an order for the host's copier; may have several replies
 };
 constexpr auto names(CommandKind) {
-  return std::array{"suspend"sv,       "cancel"sv,       "ack"sv,
-                    "identify"sv,      "end_incoming"sv, "probe"sv,
-                    "end_autostart"sv, "judge_start"sv,  "plan_memory"sv};
+  return std::array{"suspend"sv,      "cancel"sv, "ack"sv,           "identify"sv,
+                    "end_incoming"sv, "probe"sv,  "end_autostart"sv, "judge_start"sv,
+                    "plan_memory"sv,  "disks"sv};
 }
 
 enum class SleepMode {
@@ -54,11 +56,12 @@ struct AgentCommand {
   std::optional<SleepMode> mode{};         ///< suspend: how the host sleeps; none: to RAM
   std::optional<std::string> objection{};  ///< judge_start: why the VM must not start
   std::optional<MemoryPlan> memory{};
+  std::optional<DiskOrder> disks{};
   static void fields(auto& archive, auto& self) {
     archive("command", self.kind)("boot", self.boot)("epoch", self.epoch)("ttl_ms", self.ttl);
     archive("of", self.of)("wake_after_ms", self.wake_after)("manual_grace_ms", self.manual_grace);
     archive("vm", self.vm)("probe", self.probe)("mode", self.mode)("objection", self.objection);
-    archive("memory", self.memory);
+    archive("memory", self.memory)("disks", self.disks);
   }
 };
 

@@ -53,6 +53,9 @@ struct StateCopy {
   }
 };
 
+/// KeptDefinition::unmovable begins with this if the cause is a disk.
+inline constexpr std::string_view kHasLocalDisk = "it has the local disk ";
+
 struct KeptDefinition {
   HostId host;  ///< where the VM last was
   std::string name{};

@@ -137,6 +137,8 @@ struct HostInfo {
   /// also writes an empty list, because Redis would keep the old one.
   std::optional<std::vector<VmId>> autostart{};
   std::vector<VmUse> uses{};
+  /// The records of its copier, sorted by VM. None: the agent is older than the copier.
+  std::optional<std::vector<DiskRecord>> disks{};
   static void fields(auto& archive, auto& self) {
     archive("host", self.host)("boot", self.boot)("state", self.state)("revision", self.revision);
     archive("up_since_ms", self.up_since)("capacity_mcores", self.capacity);
@@ -144,6 +146,7 @@ struct HostInfo {
     archive("address", self.address)("migration_address", self.migration_address);
     archive("version", self.version)("epoch", self.epoch)("vms", self.vms);
     archive("facts", self.facts)("autostart", self.autostart)("uses", self.uses);
+    archive("disks", self.disks);
   }
 };
 
@@ -191,10 +194,11 @@ struct Reply {
   std::optional<ProbeResult> probe{};  ///< in `accepted`: the answer to a probe
   /// In `starting`, which answers no command: libvirt's hook asks whether this VM may start.
   std::optional<InventoryVm> start{};
+  std::optional<DiskAnswer> disks{};  ///< in `accepted`: how far an order for the copier is
   static void fields(auto& archive, auto& self) {
     archive("host", self.host)("command", self.command)("reply", self.kind);
     archive("refusal", self.refusal)("detail", self.detail)("slept_ms", self.slept)("vm", self.vm);
-    archive("probe", self.probe)("start", self.start);
+    archive("probe", self.probe)("start", self.start)("disks", self.disks);
   }
 };
 
@@ -390,9 +394,12 @@ struct MigrationProgress {
   Kib remaining{};        ///< of this pass
   Kib dirty_s{};          ///< what the guest changed in each second of the pass before
   std::int64_t throttle_pct = 0;  ///< the share of its CPU that auto-converge takes from the guest
+  /// Set while QEMU only mirrors local disks: what it has sent of them. All else is 0 then.
+  std::optional<Kib> mirrored{};
   static void fields(auto& archive, auto& self) {
     archive("pass", self.pass)("sent_kib", self.sent)("remaining_kib", self.remaining);
     archive("dirty_kib_s", self.dirty_s)("throttle_pct", self.throttle_pct);
+    archive("mirrored_kib", self.mirrored);
   }
 };
 

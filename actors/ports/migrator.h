@@ -58,6 +58,9 @@ struct MigrateCall {
   std::string target_uri;         ///< libvirt of the target, as the source's libvirtd reaches it
   std::string migration_address;  ///< the target's address for migrations; empty: libvirt chooses
   bool tls = false;               ///< QEMU encrypts the memory
+  /// Set if the VM has local disks: those whose overlays the migration writes into the target's
+  /// copies, such as "vda". The VM then arrives paused, with the source's pause mark.
+  std::optional<std::vector<std::string>> mirrored{};
 };
 
 class Migrator {

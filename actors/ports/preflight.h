@@ -12,6 +12,7 @@
 
 #include "actors/base/fields.h"
 #include "actors/ports/binding.h"
+#include "actors/ports/disks.h"
 #include "actors/ports/labels.h"
 #include "actors/ports/memory.h"
 
@@ -316,6 +317,7 @@ struct HostFacts {
   /// The paths of the volumes in its storage pools on local disks. None: it has no such volume.
   std::optional<std::vector<std::string>> local_volumes{};
   static constexpr std::size_t kMaxLocalVolumes = 128;
+  std::optional<DiskRoom> copier{};  ///< none: the host cannot copy local disks
   static void fields(auto& archive, auto& self) {
     archive("v", self.version)("userfaultfd", self.userfaultfd)("qemu_user", self.qemu_user);
     archive("first_port", self.first_port)("last_port", self.last_port);
@@ -329,7 +331,7 @@ struct HostFacts {
     archive("lockless_mounts", self.lockless_mounts)("cpu_power", self.cpu_power);
     archive("witnesses", self.witnesses)("lost_mounts", self.lost_mounts);
     archive("tls", self.tls)("swap", self.swap)("local_volumes", self.local_volumes);
-    archive("storage_pools", self.storage_pools);
+    archive("storage_pools", self.storage_pools)("copier", self.copier);
   }
   friend bool operator==(const HostFacts&, const HostFacts&) = default;
 };

@@ -126,6 +126,21 @@ struct ResourceStatus {
   }
 };
 
+/// The files and volumes of a VM that only its host has.
+struct LocalDisks {
+  Kib size{};            ///< about what they take on that host
+  std::string folder{};  ///< of the largest; empty: that is no file
+  friend bool operator==(const LocalDisks&, const LocalDisks&) = default;
+  static void fields(auto& archive, auto& self) {
+    archive("size_kib", self.size)("folder", self.folder);
+  }
+};
+
+/// True for a disk that only its host has.
+inline bool is_local_disk(const ResourceStatus& status) {
+  return is_storage(status.resource.kind) && is_local(status.condition);
+}
+
 /// What a policy must know about a running VM's resources. Part of the agent's info.
 struct Attachments {
   static constexpr std::size_t kMax = 8;   ///< of each list; the target check finds the others
@@ -135,10 +150,11 @@ struct Attachments {
       disks{};  ///< shared disks that only this VM may write; equal on all hosts
   /// Changes whenever its UEFI variables or its TPM state do. None: it has neither.
   std::optional<std::string> state_version{};
+  std::optional<LocalDisks> local_disks{};
   friend bool operator==(const Attachments&, const Attachments&) = default;
   static void fields(auto& archive, auto& self) {
     archive("backends", self.backends)("blockers", self.blockers)("disks", self.disks);
-    archive("state_version", self.state_version);
+    archive("state_version", self.state_version)("local_disks", self.local_disks);
   }
 };
 

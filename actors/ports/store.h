@@ -50,6 +50,7 @@ struct SavedMigration {
   std::optional<std::int64_t> source_domain_id{};  ///< none or 0: not known
   std::optional<HostId> ran_on{};  ///< a third host that ran the VM during the migration
   MigrationMethod method{MigrationMode::precopy};
+  std::optional<DiskMove> disk_move{};  ///< none: the VM has no local disks
   /// True if `run` (a domain ID on the source) is surely newer than the domain that migrated.
   bool is_later(std::int64_t domain_id) const {
     return domain_id != 0 && source_domain_id.value_or(0) != 0 && domain_id != source_domain_id;
@@ -58,6 +59,7 @@ struct SavedMigration {
   static void fields(auto& archive, auto& self) {
     archive("vm", self.vm)("name", self.name)("vcpus", self.vcpus);
     archive("max_memory_kib", self.max_memory)("source", self.source)("target", self.target);
+    archive("disk_move", self.disk_move);
     archive("stage", self.stage)("target_boot", self.target_boot);
     archive("source_domain_id", self.source_domain_id)("ran_on", self.ran_on);
     MigrationMethod::fields(archive, self.method);

@@ -1,5 +1,6 @@
 #include "actors/reconciler/discovery.h"
 
+#include "actors/pool/local_disks.h"
 #include "actors/pool/migration_facts.h"
 #include "actors/pool/start_checks.h"
 
@@ -165,6 +166,8 @@ void Discovery::resume_arrivals() {
     const VmEntry& vm = entry(id);
     const bool is_alone_at_home = is_settled(vm) && !vm.is_followed() && !vm.is_inherited();
     if (context_.now < due || !is_alone_at_home || only_watches(pool_, id)) continue;
+    const Host& home = pool_.hosts.at(vm.home);
+    if (!home.info() || awaits_disks(pool_, home, id)) continue;
     due = context_.now + kAgain;
     context_.ask(effect::Act{{vm.home, id, ports::DomainAct::unpause}});
   }
@@ -308,10 +311,12 @@ void Discovery::review_operations() {
     const ports::SavedMigration& saved = vm.operation->saved;
     const bool answered =
         guard_.synced() || (guard_.has_met(saved.source) && guard_.has_met(saved.target));
-    if (vm.runs() && is_settled(vm) && answered)
-      migrations_.save(id, std::nullopt);
-    else if (vm.is_inherited())
+    if (vm.runs() && is_settled(vm) && answered) {
+      if (!vm.is_inherited() || !migrations_.continue_disk_copy(id))
+        migrations_.save(id, std::nullopt);
+    } else if (vm.is_inherited()) {
       review_inherited(id);
+    }
   }
 }
 
@@ -331,8 +336,11 @@ void Discovery::review_inherited(const VmId& id) {
     return pool_.connected(host) && !vm.unverified.contains(host);
   };
   const bool not_there = pool_.connected(saved.target) && is_gone(vm.on(saved.target).state);
-  if (not_there && verified(saved.target) && verified(vm.home) && vm.on(vm.home).rests())
-    return close();
+  if (not_there && verified(saved.target) && verified(vm.home) && vm.on(vm.home).rests()) {
+    const bool goes_on = is_settled(vm) && migrations_.continue_disk_copy(id);
+    if (!goes_on) close();
+    return;
+  }
   if (vm.runs() && is_settled(vm)) return;
   if (!pool_.find(saved.source) || !pool_.find(saved.target)) {
     const Reason why{hosts_not_configured, {}, saved.source.text, saved.target.text};

@@ -71,7 +71,7 @@ MonitorFacts HostFailures::facts(const Host& host) const {
   out.is_off = actor.is_proven_off(context_.now);
   out.was_stopped = actor.record().last_power() == LastPower::switched_off;
   out.is_dead = actor.record().is_dead();
-  out.may_repair = guard_.synced() && !pool_.repair && !pauses(pool_);
+  out.may_repair = guard_.synced() && pool_.may_begin_recovery() && !pauses(pool_);
   out.may_act = guard_.may_act();
   out.in_maintenance = actor.in_maintenance();
   if (out.is_away && out.fences) out.votes = votes_on(pool_, host);
@@ -155,7 +155,7 @@ void HostFailures::take(const input::PowerOffFailed& event) {
 // If no VM would start, the host is better left as it is.
 void HostFailures::take(const input::RepairPlanned& event) {
   Host* host = pool_.find(event.host);
-  if (!host || !is_watched(pool_, *host) || pool_.repair) return;
+  if (!host || !is_watched(pool_, *host) || !pool_.may_begin_recovery()) return;
   const MonitorFacts now = facts(*host);
   if (!now.is_silent && !now.is_dead) return;
   const RepairPlan& plan = event.plan;

@@ -38,6 +38,7 @@ void Hosts::tell(const HostId& id, const std::function<void(HostActor&)>& call) 
   index(*host, false);
   call(actor);
   index(*host, true);
+  pool_.index_disks(*host);
   context_.touch_use(*host);
   if (actor.connected() || (actor.info() && actor.info()->state == ports::AgentState::down))
     guard_.met(id);
@@ -307,8 +308,13 @@ void Hosts::take(const input::Disconnected& event) {
   tell(event.host, [](HostActor& host) { host.connection_lost(); });
 }
 
+// Only the info tells what a copier has recorded, and a guest may be waiting for that.
 void Hosts::take(const input::AgentReply& event) {
-  if (event.reply.probe || event.reply.vm || event.reply.start) return;
+  if (const auto& disks = event.reply.disks;
+      disks && (disks->report.outcome != ports::DiskOutcome::running ||
+                disks->step == ports::DiskStep::receive))
+    tell(event.reply.host, [&](HostActor& host) { host.read_info_at(context_.now); });
+  if (event.reply.probe || event.reply.vm || event.reply.start || event.reply.disks) return;
   tell(event.reply.host, [&](HostActor& host) { host.take(turn(), event.reply); });
 }
 

@@ -8,6 +8,7 @@
 #include "actors/policy/tuning.h"
 #include "actors/pool/blockers.h"
 #include "actors/pool/departure.h"
+#include "actors/pool/local_disks.h"
 #include "actors/pool/migration_cost.h"
 
 namespace actors {
@@ -31,6 +32,15 @@ Duration head_start(Motive motive) {
     case Motive::found: break;
   }
   return {};
+}
+
+// A host copies the disks of one VM at a time, so that its guests still get theirs.
+bool waits_for_disk_copy(const Pool& pool, const VmId& id) {
+  if (!copies_disks(pool, id)) return false;
+  const VmActor& vm = pool.vms.at(id).actor;
+  const auto will_copy = [&](const VmId& other) { return copies_disks(pool, other); };
+  return moves_disks_now(pool, vm.host()) || moves_disks_now(pool, vm.target()) ||
+         std::ranges::any_of(link_users(pool, id), will_copy);
 }
 
 // Completes "moves by precopy, because", if nemuri had no choice of the method.
@@ -93,8 +103,8 @@ bool MigrationQueue::take_slot(const VmId& id, const VmActor& vm, bool first_in_
   const LinkTurn turn = link_turn(context_.now, pool_, id);
   pool_.vms.at(id).switches_at_once = turn == LinkTurn::switches;
   std::optional<Reason> why_not;
-  if (turn == LinkTurn::waits) {
-    why_not = Reason{awaits_link};
+  if (const bool for_disks = waits_for_disk_copy(pool_, id); for_disks || turn == LinkTurn::waits) {
+    why_not = Reason{for_disks ? awaits_disk_copy : awaits_link};
     if (vm.motive() == Motive::overload) free_link_for(id);
   } else if (!has_free_slot(pool_, vm)) {
     why_not = Reason{no_slot};
@@ -120,14 +130,16 @@ void MigrationQueue::free_link_for(const VmId& id) {
       migrations_.cancel(other, "an overload needs its link for " + as_name(pool_.name_of_vm(id)));
 }
 
-// Migrations that hang keep their slots. The VM's cool-down lets its target sleep again.
+// Migrations that hang keep their slots. The VM's cool-down lets its target sleep again. A copy of
+// disks may take hours, and has its own limits.
 void MigrationQueue::expire() {
-  constexpr Duration kMaxWait{600'000};
+  constexpr Duration kMaxWait{600'000}, kMaxWaitWithDisks = std::chrono::hours{24};
   if (pool_.slots(Slot::awaited) == 0) return;
   for (const VmId& id : std::vector(pool_.waiting().begin(), pool_.waiting().end())) {
     const VmActor& vm = pool_.vms.at(id).actor;
-    if (vm.slot() == Slot::awaited && context_.now - vm.queued_at() >= kMaxWait)
-      vms_.tell(id, MoveFailed{{slot_timed_out, {kMaxWait.count()}}});
+    const Duration max_wait = copies_disks(pool_, id) ? kMaxWaitWithDisks : kMaxWait;
+    if (vm.slot() == Slot::awaited && context_.now - vm.queued_at() >= max_wait)
+      vms_.tell(id, MoveFailed{{slot_timed_out, {max_wait.count()}}});
   }
 }
 
@@ -173,7 +185,7 @@ void MigrationQueue::start(const VmId& id, const TargetChecks::Passed& check) {
   report_overtaking(id);
   const bool switches = known.switches_at_once && check.mode == MigrationMode::automatic;
   migrations_.begin(id, switches ? MigrationMode::postcopy : check.mode,
-                    why_this_method(pool_, id, check));
+                    why_this_method(pool_, id, check), check.copies_disks);
 }
 
 }  // namespace actors

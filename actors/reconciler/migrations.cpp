@@ -5,6 +5,8 @@
 #include <utility>
 
 #include "actors/inventory/both_ends.h"
+#include "actors/pool/inhibited.h"
+#include "actors/pool/local_disks.h"
 #include "actors/pool/migration_cost.h"
 #include "actors/pool/migration_facts.h"
 #include "actors/pool/start_checks.h"
@@ -75,11 +77,14 @@ std::optional<VmId> pushed_out(const Pool& pool, const ports::SavedMigration& ne
 }  // namespace
 
 // Marks other definitions as old. Then a search for a lost VM knows that an unmarked one is new.
-void Migrations::begin(const VmId& vm, ports::MigrationMode mode, const Reason& why_this_mode) {
+void Migrations::begin(const VmId& vm, ports::MigrationMode mode, const Reason& why_this_mode,
+                       bool with_disks) {
   const HostId target = pool_.vms.at(vm).actor.target();
   const Host& to = pool_.hosts.at(target);
-  MigrationPlan plan =
-      follow(vm, {pool_.vms.at(vm).actor.host(), target}, method_for(pool_, vm, to, mode));
+  const auto disk_move =
+      with_disks ? std::optional{next_disk_move(context_.now, pool_, vm)} : std::nullopt;
+  MigrationPlan plan = follow(vm, {pool_.vms.at(vm).actor.host(), target},
+                              method_for(pool_, vm, to, mode), disk_move);
   plan.takes = cost_of(transfer_of(pool_, vm, &to), mode).takes;
   pool_.inventory.outdate_definitions(vm);
   pool_.add(Migration{plan});
@@ -95,13 +100,40 @@ void Migrations::adopt(const VmId& vm, Found found) {
   std::tie(known.name, known.vcpus, known.max_memory) =
       std::tie(saved.name, saved.vcpus, saved.max_memory);
   if (known.manual_action == ReasonCode::broken_by_owner) known.manual_action.reset();
-  MigrationPlan plan = follow(vm, {saved.source, saved.target}, saved.method);
+  MigrationPlan plan = follow(vm, {saved.source, saved.target}, saved.method, saved.disk_move);
   plan.takes = pool_.speed.time_for(saved.max_memory, pool_.hosts.at(saved.source));
   pool_.add(Migration::adopted(plan, found, context_.now, ended));
   if (saved.ran_on) runs_elsewhere(vm, *saved.ran_on);
+  announce(plan, pool_.migration_of(vm)->reason());
+  look_at_disks(plan.id);
+}
+
+// The copiers answer the same orders with what they have done so far. The last controller may have
+// given the move up, and then told the holder of an inhibitor that no migration runs.
+bool Migrations::continue_disk_copy(const VmId& vm) {
+  const Operation operation = *pool_.inventory.at(vm).operation;
+  const ports::SavedMigration& saved = operation.saved;
+  const bool may_go_on = saved.disk_move && !only_watches(pool_, vm) &&
+                         pool_.inventory.at(vm).home == saved.source &&
+                         move_to_continue(pool_, vm, operation.ends()) == saved.disk_move;
+  if (!may_go_on || !pool_.connected(saved.source) || !pool_.connected(saved.target)) return false;
+  if (pauses(pool_) || keeps_in_place(pool_, vm, Motive::asked) ||
+      keeps_out(pool_, pool_.hosts.at(saved.target)))
+    return false;
+  MigrationPlan plan = follow(vm, operation.ends(), saved.method, saved.disk_move);
+  plan.takes = cost_of(transfer_of(pool_, vm, pool_.find(saved.target)), saved.method.mode).takes;
+  pool_.add(Migration{plan});
+  announce(plan,
+           {.code = ReasonCode::adopted, .about = plan.source.text, .detail = plan.target.text});
+  tell(plan.id, Begin{});
+  return true;
+}
+
+void Migrations::announce(const MigrationPlan& plan, Reason why) {
+  const VmId& vm = plan.vm;
   const Load need = pool_.need_of(vm);
   vms_.tell(vm, FoundMoving{plan.source, pool_.hosts.at(plan.source).terms.stay, plan.target,
-                            pool_.migration_of(vm)->reason()});
+                            std::move(why)});
   vms_.tell_admission(plan.target, FoundComing{vm, need, pool_.vms.at(vm).binding()});
   for (const HostId& end : {plan.source, plan.target})
     if (pool_.connected(end)) inspector_.ask(end, vm);
@@ -124,7 +156,8 @@ void Migrations::resume(const VmId& vm, const Ends& ends, ResumeAsked event) {
 }
 
 MigrationPlan Migrations::follow(const VmId& vm, const Ends& ends,
-                                 const ports::MigrationMethod& method) {
+                                 const ports::MigrationMethod& method,
+                                 std::optional<ports::DiskMove> disk_move) {
   INVARIANT(pool_.migration_of(vm) == nullptr);
   const Vm& known = pool_.vms.at(vm);
   MigrationPlan plan{
@@ -134,6 +167,7 @@ MigrationPlan Migrations::follow(const VmId& vm, const Ends& ends,
   ports::SavedMigration saved{vm,          known.name, known.vcpus, known.max_memory,
                               ends.source, ends.target};
   saved.method = method;
+  saved.disk_move = plan.disk_move = disk_move;
   if (!plan.target_boot.text.empty()) saved.target_boot = plan.target_boot.text;
   saved.source_domain_id = pool_.inventory.at(vm).on(ends.source).domain_id;
   pool_.inventory.set_operation(vm, Operation{Operation::Status::followed, saved, plan.id});
@@ -225,8 +259,8 @@ void Migrations::act(const Migration& migration, MigrationEffect what) {
     case save_definition: return context_.ask(effect::SaveDefinition{plan.id, saved});
     case check_definition: return context_.ask(effect::UpdateMigration{plan.id, saved});
     case save_third_host: return context_.ask(effect::UpdateMigration{{{}, saved}});
-    case call: return context_.ask(effect::Migrate{plan.id, call_of(pool_, plan)});
-    case resume: return context_.ask(effect::ResumePostcopy{plan.id, call_of(pool_, plan)});
+    case call: return context_.ask(effect::Migrate{plan.id, call_of(pool_, migration)});
+    case resume: return context_.ask(effect::ResumePostcopy{plan.id, call_of(pool_, migration)});
     case poll_source: return context_.ask(effect::ReadStatus{plan.source, plan.vm});
     case poll_target: return context_.ask(effect::ReadStatus{plan.target, plan.vm});
     case read_progress: return context_.ask(effect::ReadProgress{plan.source, plan.vm});
@@ -249,6 +283,9 @@ void Migrations::act(const Migration& migration, MigrationEffect what) {
     case suspend_source: return on(plan.source, DomainAct::suspend);
     case suspend_target: return on(plan.target, DomainAct::suspend);
     case abort: return on(plan.source, DomainAct::abort);
+    case order_disks:
+      return context_.ask(disk_command(pool_, context_.epoch, *migration.disk_copy()));
+    case unpause_target: return on(plan.target, DomainAct::unpause);
     case quarantine_target:
       pool_.hosts.at(plan.target)
           .actor.quarantine(context_.now + pool_.settings.migration.quarantine);
@@ -281,14 +318,16 @@ void Migrations::finish(const Migration& migration, Reason why) {
              failed = migration.phase() == Phase::failed;
   if (!arrived && fills_memory(vm)) source.filled_at = context_.now;  // see why_source_keeps()
   vm.last_error = failed ? std::optional{to_text(why)} : std::nullopt;
+  if (failed) remember_refusal(migration);
   if (arrived) pool_.inventory.arrive(id);
   close_operation(migration);
   if (arrived) {
     vm.qemu_differs = false;
+    vm.disk_refusals.clear();
     const LoadHistory* history = pool_.history.find(id);
     target.load.came(id, history ? history->outlook() : Outlook{});
     const bool is_typical = vm.actor.state() == VmState::moving && !vm.shared_link &&
-                            vm.actor.motive() != Motive::found;
+                            vm.actor.motive() != Motive::found && !migration.plan().disk_move;
     if (const auto& stats = migration.stats(); stats && is_typical)
       pool_.speed.add({stats->bytes / 1'024}, context_.now - vm.actor.since());
     vms_.tell(id, CameTo{target.name(), target.terms.stay, migration.arrival()});
@@ -314,6 +353,17 @@ void Migrations::finish(const Migration& migration, Reason why) {
   }
   context_.ask(effect::ReadStatus{host, id});
   inspector_.ask(host, id);
+}
+
+// Otherwise the planner would copy the same disks again and again, or wake the target in vain.
+void Migrations::remember_refusal(const Migration& migration) {
+  constexpr std::chrono::hours kLasts{6};
+  const DiskFailure* no = migration.disk_copy() ? migration.disk_copy()->failure() : nullptr;
+  if (!no || no->outcome == ports::DiskOutcome::failed) return;
+  const HostId target = no->is_of_source ? HostId{} : migration.plan().target;
+  std::vector<DiskRefusal>& all = pool_.vms.at(migration.plan().vm).disk_refusals;
+  std::erase_if(all, [&](const DiskRefusal& old) { return old.target == target; });
+  all.push_back({target, no->why, context_.now + kLasts});
 }
 
 // A lost VM is reported once, even by several controllers. Its definition stays saved, so that it
@@ -342,8 +392,29 @@ void Migrations::disconnected(const Host& host) {
 }
 
 void Migrations::tick() {
-  for (auto next = pool_.migrations.begin(); next != pool_.migrations.end();)
-    tell(next++->first, reactor::Tick{});
+  for (auto next = pool_.migrations.begin(); next != pool_.migrations.end();) {
+    const MigrationId id = next++->first;
+    look_at_disks(id);
+    tell(id, reactor::Tick{});
+  }
+}
+
+// A copy of disks takes long enough for a backup to begin, which would read frozen files.
+void Migrations::look_at_disks(const MigrationId& id) {
+  const auto found = pool_.migrations.find(id);
+  if (found == pool_.migrations.end() || !found->second.plan().disk_move) return;
+  const MigrationPlan plan = found->second.plan();
+  const ports::DiskRecord* record = disk_record(pool_, plan.target, plan.vm);
+  if (record && record->accepted == plan.disk_move) return tell(id, DisksAccepted{});
+  const Inhibitor* one = stops_disk_copy(pool_, plan.vm, plan.source);
+  if (one && found->second.phase() == Phase::copying_disks)
+    tell(id, Cancel{"it is " + to_text(one->reason())});
+}
+
+void Migrations::take(const input::InfoRead& event) {
+  if (const Host* host = pool_.find(event.host); host && host->use.moves > 0)
+    for (auto next = pool_.migrations.begin(); next != pool_.migrations.end();)
+      look_at_disks(MigrationId{next++->first});
 }
 
 void Migrations::take(const input::StopAsked& event) {
@@ -411,6 +482,13 @@ void Migrations::take(const input::ActDone& event) {
 
 void Migrations::take(const input::AgentReply& event) {
   const ports::Reply& reply = event.reply;
+  if (const auto& answer = reply.disks; answer && pool_.migration_of(answer->vm)) {
+    const MigrationPlan& plan = pool_.migration_of(answer->vm)->plan();
+    const bool may_get_space = answer->report.outcome == ports::DiskOutcome::lacks_space &&
+                               copy_to_give_up(pool_, pool_.hosts.at(plan.target), plan.vm);
+    if (reply.host == (is_for_source(answer->step) ? plan.source : plan.target))
+      tell(reply.host, answer->vm, DisksAnswered{*answer, may_get_space});
+  }
   if (!reply.vm || reply.probe) return;
   const bool refused = reply.kind == ports::ReplyKind::refused;
   tell(reply.host, *reply.vm,

@@ -18,9 +18,12 @@ class Migrations {
                const std::optional<ports::DomainStatus>& status);
   bool observe(const ports::EventReport& event);
   /// Starts a migration of the VM.
-  void begin(const VmId& vm, ports::MigrationMode mode, const Reason& why_this_mode);
+  void begin(const VmId& vm, ports::MigrationMode mode, const Reason& why_this_mode,
+             bool with_disks);
   /// Follows a migration that an earlier controller started, and tells its VM.
   void adopt(const VmId& vm, Found found);
+  /// Goes on with the copy of local disks that an earlier controller began. False: it cannot.
+  bool continue_disk_copy(const VmId& vm);
   /// Resumes a broken postcopy for the repair, also one that somebody else began.
   void resume(const VmId& vm, const Ends& ends, ResumeAsked event);
   /// Changes a migration that this controller does not follow, also in the store. None: drops it.
@@ -38,6 +41,7 @@ class Migrations {
   void take(const input::MigrateDone& event);
   void take(const input::ResumeDone& event);
   void take(const input::ActDone& event);
+  void take(const input::InfoRead& event);
   /// These two take only commands that name a VM. The class Hosts handles all other commands.
   void take(const input::AgentReply& event);
   void take(const input::CommandSent& event);
@@ -45,7 +49,11 @@ class Migrations {
   static void fields(auto& archive, auto& self) { archive("migrations_begun", self.begun_); }
 
  private:
-  MigrationPlan follow(const VmId& vm, const Ends& ends, const ports::MigrationMethod& method);
+  MigrationPlan follow(const VmId& vm, const Ends& ends, const ports::MigrationMethod& method,
+                       std::optional<ports::DiskMove> disk_move);
+  void announce(const MigrationPlan& plan, Reason why);
+  void look_at_disks(const MigrationId& id);
+  void remember_refusal(const Migration& migration);
   void runs_elsewhere(const VmId& vm, const HostId& host);
   void tell(const MigrationId& id, const MigrationEvent& event);
   /// Does nothing unless the host is an end of the VM's followed migration.

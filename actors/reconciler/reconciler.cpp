@@ -44,7 +44,7 @@ void Reconciler::route(const auto& input) {
   };
   if constexpr (std::same_as<decltype(input), const input::Leading&>) inhibitions_.load(input);
   offer(guard_, cloud_, hosts_, inhibitions_, migrations_, commands_, discovery_, inspector_,
-        checks_, recorder_, moves_, restorer_, repairs_, failures_, reboots_);
+        checks_, recorder_, moves_, restorer_, repairs_, failures_, reboots_, settler_);
 }
 
 void Reconciler::route(const input::NewSettings& input) {
@@ -54,6 +54,7 @@ void Reconciler::route(const input::NewSettings& input) {
   hosts_.configure(input.records);
   discovery_.forget_removed_in_dry_run();
   inhibitions_.configure();
+  settler_.forget_refusals(Instant::max());
   cloud_.configure();
 }
 
@@ -111,6 +112,7 @@ void Reconciler::reconcile(bool changed) {
   }
   if (ticked_ || changed) discovery_.review_operations();
   repairs_.go_on();
+  settler_.go_on(ticked_);
   reservations_.update();
   moves_.set_terms();
   vms_.measure_hosts();

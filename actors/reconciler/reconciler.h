@@ -10,6 +10,7 @@
 #include "actors/pool/alerts.h"
 #include "actors/reconciler/cloud_nodes.h"
 #include "actors/reconciler/discovery.h"
+#include "actors/reconciler/disk_settler.h"
 #include "actors/reconciler/host_failures.h"
 #include "actors/reconciler/hosts.h"
 #include "actors/reconciler/inhibitions.h"
@@ -90,6 +91,7 @@ class Reconciler {
   Moves moves_{context_, {vms_, migrations_, queue_, spares_}, make_policy};
   RuleWarnings rule_warnings_{context_};
   SnapshotRestorer restorer_{context_};
+  DiskSettler settler_{context_, guard_};
   Alerts alerts_;
   reactor::Instant watch_spare_at_{};
   bool alert_failing_ = false;

@@ -30,7 +30,24 @@ Reason in_words_for(const RepairQuestion& question, Reason reason) {
   return reason;
 }
 
+std::string why_no_move(const RepairPlan& plan) {
+  if (plan.acts) return "nemuri is moving or repairing another VM; try again after that";
+  if (!plan.vms.empty() && !plan.vms.front().why.empty()) return plan.vms.front().why;
+  return "it is excluded or inhibited, or has several definitions; see nemuri explain";
+}
+
 }  // namespace
+
+void Repairs::go_on() {
+  follow_copy();
+  tell(reactor::Tick{});
+}
+
+void Repairs::take(const input::MoveAsked& event) {
+  if (pool_.vms.contains(event.vm)) return;
+  const auto to = event.to.text.empty() ? std::nullopt : std::optional{event.to};
+  context_.ask(effect::PlanMove{{.vm = event.vm, .cause = RepairCause::migrate, .to = to}});
+}
 
 void Repairs::empty(Host& host) {
   constexpr Duration kPlanTakes{30'000};
@@ -48,6 +65,13 @@ void Repairs::take(const input::MovePlanned& event) {
   const RepairPlan& plan = event.plan;
   Host* emptied = pool_.find(plan.question.host.value_or(HostId{}));
   if (emptied) emptied->offer_at = {};
+  if (plan.question.cause == RepairCause::migrate) {
+    if (plan.acts && !pool_.repair) return take(input::RepairAsked{plan});
+    const HostId home = last_host_of(pool_.inventory.at(plan.question.vm)).value_or(HostId{});
+    context_.report(plan.question.vm, home,
+                    {ReasonCode::stays_defined, {}, home.text, why_no_move(plan)});
+    return;
+  }
   if (pool_.repair) return;
   const Host* starting = emptied ? nullptr : pool_.host_of_start(plan.question.vm);
   if (starting && starting->starts.at(plan.question.vm).phase() != StartPhase::leaving) return;
@@ -66,6 +90,7 @@ void Repairs::take(const input::MovePlanned& event) {
 }
 
 void Repairs::take(const input::RepairAsked& event) {
+  if (pool_.repair_copy && !event.plan.question.is_move()) give_way();
   if (pool_.repair) return;
   pool_.repair.emplace(SavedRepair{.plan = event.plan, .until = context_.now + Repair::kTimeout});
   progressed(event.plan.vms);
@@ -92,7 +117,9 @@ RepairFacts Repairs::facts() const {
                    (plan.declares_dead && id == plan.question.host);
   const VmRepair* vm = pool_.repair->current();
   const bool boots = vm && vm->steps.front().boots();
-  const bool needs_agent = boots || (vm && vm->steps.front().action == RepairAction::check_target);
+  const bool needs_agent =
+      boots || (vm && (vm->steps.front().action == RepairAction::check_target ||
+                       vm->steps.front().action == RepairAction::copy_disks));
   for (const HostId& id : pool_.repair->needs_now()) {
     const Host* host = pool_.find(id);
     if (host && host->actor.connected() && (!needs_agent || host->actor.answers())) continue;
@@ -129,6 +156,7 @@ void Repairs::tell(const RepairEvent& event) {
       choose_definition(vm->id, step.host);
       if (Host* host = pool_.find(step.host)) parts_.commands.follow(vm->id, *host);
     }
+    if (outcome.line->code == ReasonCode::repair_step_done) look_again(vm->id, step);
   }
   carry_out(outcome.ask);
   if (outcome.progressed) progressed(vm ? std::vector{*vm} : std::vector<VmRepair>{});
@@ -137,6 +165,7 @@ void Repairs::tell(const RepairEvent& event) {
 
 void Repairs::end(const Reason& why) {
   const RepairQuestion question = pool_.repair->saved().plan.question;
+  pool_.repair_copy.reset();
   for (const VmRepair& left : pool_.repair->vms())
     leave_behind(left);
   context_.report_pool(in_words_for(question, why));
@@ -189,6 +218,7 @@ void Repairs::take_step(const VmRepair& vm, const RepairStep& step) {
   if (step.action == RepairAction::resume)
     return parts_.migrations.resume(vm.id, {step.from, step.host},
                                     {pool_.repair->saved().plan.question.options.keep.has_value()});
+  if (step.action == RepairAction::copy_disks) return begin_copy(vm.id, step);
   if (!step.boots()) return context_.ask(effect::RepairCall{{step.host, vm.id}, step.action});
   choose_definition(vm.id, step.host);
   if (step.action == RepairAction::start)

@@ -27,8 +27,12 @@ class Repairs {
   void take(const input::Leading& event);
   void take(const input::Searched& event);
   void take(const input::RepairCallDone& event) { tell(event); }
+  void take(const input::AgentReply& event);
+  /// These two take only VMs that are shut off.
+  void take(const input::MoveAsked& event);
+  void take(const input::CancelAsked& event);
   /// Call this in each turn.
-  void go_on() { tell(reactor::Tick{}); }
+  void go_on();
   /// Asks for a plan that moves the VMs that are shut off on this host, if it is in maintenance.
   void empty(Host& host);
 
@@ -39,6 +43,10 @@ class Repairs {
   void carry_out(RepairOutcome::Ask ask);
   void leave_behind(const VmRepair& vm);
   void take_step(const VmRepair& vm, const RepairStep& step);
+  void begin_copy(const VmId& vm, const RepairStep& step);
+  void follow_copy();
+  void look_again(const VmId& vm, const RepairStep& step);
+  void give_way();
   void choose_definition(const VmId& vm, const HostId& host);
   void progressed(const std::vector<VmRepair>& vms);
 

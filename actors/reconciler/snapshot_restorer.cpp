@@ -1,5 +1,6 @@
 #include "actors/reconciler/snapshot_restorer.h"
 
+#include "actors/pool/local_disks.h"
 #include "actors/pool/start_checks.h"
 
 namespace actors {
@@ -32,7 +33,8 @@ void SnapshotRestorer::take(const input::Leading& event) {
 void SnapshotRestorer::tick() {
   for (auto& [vm, restore] : pool_.restores) {
     if (pool_.settings.dry_run || !restore.due || context_.now < *restore.due) continue;
-    if (const Host* host = only_host_of(vm); host && host->actor.connected()) {
+    if (const Host* host = only_host_of(vm);
+        host && host->actor.connected() && !awaits_disks(pool_, *host, vm)) {
       restore.due.reset();
       context_.ask(effect::RestoreSnapshots{host->name(), vm});
     } else if (!pool_.vms.contains(vm)) {

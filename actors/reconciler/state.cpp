@@ -18,6 +18,7 @@ void Reconciler::fields(auto& archive, auto& self) {
   Hosts::fields(archive, self.hosts_);
   Inspector::fields(archive, self.inspector_);
   Discovery::fields(archive, self.discovery_);
+  DiskSettler::fields(archive, self.settler_);
   archive("alerts", self.alerts_)("alert_failing", self.alert_failing_);
   archive("watch_spare_at", self.watch_spare_at_);
 }

@@ -33,8 +33,8 @@ std::optional<TargetChecks::Passed> TargetChecks::check(const VmId& vm) {
   record(check, std::nullopt);
   pool_.vms.at(vm).qemu_differs = std::ranges::any_of(check.at_source->resources, ports::may_differ,
                                                       &ports::ResourceStatus::condition);
-  if (!verdict->no_postcopy) return Passed{verdict->mode};
-  return Passed{ports::MigrationMode::precopy, verdict->no_postcopy->what};
+  if (!verdict->no_postcopy) return Passed{verdict->mode, {}, verdict->copies_disks};
+  return Passed{ports::MigrationMode::precopy, verdict->no_postcopy->what, verdict->copies_disks};
 }
 
 TargetChecks::Check& TargetChecks::find_or_begin(const VmId& vm, const HostId& target) {
@@ -64,7 +64,7 @@ std::optional<TargetChecks::Verdict> TargetChecks::advance(Check& check) {
   if (!move) return std::nullopt;
   move->source.probe = &*check.at_source;
   if (check.at_target) move->target.probe = &*check.at_target;
-  Verdict verdict{obstacle(*move), why_precopy(*move), safe_mode(*move)};
+  Verdict verdict{obstacle(*move), why_precopy(*move), safe_mode(*move), copies_disks(*move)};
   if (verdict.no || check.at_target) {
     check.restart_at = context_.now;
     return verdict;

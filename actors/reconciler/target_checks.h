@@ -17,6 +17,7 @@ class TargetChecks {
   struct Passed {
     ports::MigrationMode mode;
     std::optional<std::string> no_postcopy{};  ///< what the check has found against a postcopy
+    bool copies_disks = false;
   };
   /// Call this in each tick for a waiting VM whose hosts answer. Has a result in the turn in
   /// which the check passes: the migration must then begin. If it fails, the VM's actor is told.
@@ -55,6 +56,7 @@ class TargetChecks {
   struct Verdict {
     std::optional<preflight::Finding> no, no_postcopy;
     ports::MigrationMode mode;  ///< counts without `no_postcopy`
+    bool copies_disks = false;
   };
 
   Check& find_or_begin(const VmId& vm, const HostId& target);

@@ -5,6 +5,7 @@
 
 #include "actors/base/text.h"
 #include "actors/migration/resources.h"
+#include "actors/pool/local_disks.h"
 #include "actors/pool/memory.h"
 #include "actors/pool/start_checks.h"
 #include "actors/pool/start_room.h"
@@ -79,7 +80,8 @@ StartFacts start_facts(const Pool& pool, const Host& host, const VmId& vm) {
                               pool.inventory.at(vm).on(host.name()).is_shut_off() &&
                               !pool.is_in_repair(vm) && moves_definitions(pool),
                  .pool_repairs = pool.repair.has_value(),
-                 .is_in_repair = pool.is_in_repair(vm)};
+                 .is_in_repair = pool.is_in_repair(vm),
+                 .awaits_disks = awaits_disks(pool, host, vm)};
   if (out.host != StartFacts::Host::ready) return out;
   if (const auto other = may_run_on(pool, vm, start.kind()))
     out.may_run_on =

@@ -59,6 +59,7 @@ struct VmFacts {
   std::optional<HostId> leaving{};  ///< this host must give up its definitions
   std::optional<HostId> room{};     ///< a host that can take the VM
   std::string why_no_room{};        ///< what a host with room lacks; may be empty
+  bool copies_disks = false;        ///< it takes local disks along from `leaving`
 
   /// The state files of `kept` that `kept_state` lacks.
   std::vector<std::string> lost_state() const;

@@ -261,6 +261,8 @@ Verdict Planner::use_new(const Copy* best, const std::optional<HostId>& to, Verd
   out.steps.insert(others, {creates ? RepairAction::create : RepairAction::define, *to, from});
   if (starts && !creates) out.steps.push_back({RepairAction::start, *to});
   if (moved) take_state_along(*moved, *to, out.steps);
+  if (moved && vm_.copies_disks)
+    out.steps.insert(out.steps.begin(), {RepairAction::copy_disks, *to, from});
   if (moved && from == vm_.leaving && !options_.on)  // the target may have slept so far
     out.steps.insert(out.steps.begin(), {RepairAction::check_target, *to, from});
   if (!best) use_kept_state(*to, out);

@@ -37,6 +37,7 @@ bool shows_result(const RepairStep& step, const input::Searched& found) {
     case persist:
     case autostart:
     case check_target:
+    case copy_disks:
     case copy_files:
     case wipe_files: break;
   }
@@ -135,6 +136,12 @@ RepairOutcome Repair::take(Instant now, const RepairFacts& /*facts*/,
   failure_ = call.failure->detail;
   phase_ = Phase::searching;
   return {RepairAsk::search};
+}
+
+bool Repair::extend(Instant now) {
+  if (saved_.until > now + kTimeout - kStepTimeout) return false;
+  saved_.until = now + kTimeout;
+  return true;
 }
 
 bool Repair::take_other_vm(const RepairFacts& facts) {

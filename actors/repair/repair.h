@@ -38,6 +38,9 @@ class Repair {
   explicit Repair(SavedRepair saved);
   RepairOutcome on(reactor::Instant now, const RepairFacts& facts, const RepairEvent& event);
 
+  /// Gives a long step more time, for the next controller. True: saved() has changed.
+  bool extend(reactor::Instant now);
+
   const SavedRepair& saved() const { return saved_; }
   const std::vector<VmRepair>& vms() const { return saved_.plan.vms; }
   /// The VM whose first step is the current one. Null: the plan is not checked yet, or is done.

@@ -75,6 +75,7 @@ std::string to_text(const RepairStep& step, const VmFacts& vm) {
     case RepairAction::autostart: return "mark it for autostart on " + host;
     case RepairAction::check_target:
       return "check that " + host + " has the disks and networks of " + origin;
+    case RepairAction::copy_disks: return "copy its local disks from " + origin + " to " + host;
     case RepairAction::copy_files:
       return "copy its UEFI variables and TPM state from " + origin + " to " + host;
     case RepairAction::move_snapshots:

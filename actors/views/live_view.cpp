@@ -40,8 +40,10 @@ LiveVm live_vm(const Pool& pool, const api::VmStatus& vm) {
              .memory = vm.max_memory};
   if (vm.cpu_wait >= api::kNotableCpuWait) out.cpu_wait = vm.cpu_wait;
   if (vm.waits && (vm.notable || is_kept_in_place(*vm.waits))) out.note = with_time_left(*vm.waits);
-  if (const Migration* migration = pool.migration_of(vm.id))
+  if (const Migration* migration = pool.migration_of(vm.id)) {
     if (const auto copy = precopy_status(*migration)) out.note = to_text(*copy);
+    if (const auto copy = disk_copy_status(*migration)) out.note = to_text(*copy);
+  }
   return out;
 }
 

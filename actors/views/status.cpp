@@ -4,6 +4,7 @@
 #include "actors/policy/rules.h"
 #include "actors/pool/blockers.h"
 #include "actors/pool/inhibited.h"
+#include "actors/pool/local_disks.h"
 #include "actors/pool/memory.h"
 #include "actors/pool/migration_facts.h"
 #include "actors/pool/quorum.h"
@@ -184,12 +185,28 @@ bool is_notable(const api::VmStatus& vm) {
          (vm.waits && std::ranges::count(kNormal, vm.waits->code) == 0);
 }
 
+api::DiskCopyStatus status_of(const DiskCopy& copy) {
+  return {copy.compared_pct(), {copy.progress().sent_bytes / 1'024}, copy.time_left()};
+}
+
+std::vector<api::OldCopyStatus> old_copies(Instant now, const Pool& pool) {
+  std::vector<api::OldCopyStatus> out;
+  for (const Host* host : pool.in_order())
+    if (host->info() && host->info()->disks)
+      for (const ports::DiskRecord& record : *host->info()->disks)
+        if (has_old_copy(*host, record.vm))
+          out.push_back({record.vm, pool.name_of_vm(record.vm), host->name(), record.copy_size,
+                         age_of(now, pool, record.move)});
+  return out;
+}
+
 api::MigrationStatus migration_status(Instant now, const Pool& pool, const Migration& migration) {
   const MigrationPlan& plan = migration.plan();
   api::MigrationStatus out{plan.id.text, pool.name_of_vm(plan.vm), plan.source, plan.target,
                            to_text(for_vm(pool, migration, migration.reason()))};
   out.mode = name_of(plan.method.mode);
   out.precopy = precopy_status(migration);
+  out.disks = disk_copy_status(migration);
   out.phase = name_of(migration.phase());
   out.age = now - migration.began_at();
   return out;
@@ -272,6 +289,17 @@ std::optional<api::PrecopyStatus> precopy_status(const Migration& migration) {
                             bounded(progress.throttle_pct)};
 }
 
+std::optional<api::DiskCopyStatus> disk_copy_status(const Migration& migration) {
+  if (migration.phase() != Phase::copying_disks) return std::nullopt;
+  return status_of(*migration.disk_copy());
+}
+
+std::string to_text(const api::DiskCopyStatus& copy) {
+  return std::to_string(copy.compared_pct) + " % of its disks compared, " +
+         std::to_string(copy.sent.count / 1'024) + " MiB sent" +
+         (copy.ends_in ? ", ends in about " + age_text(*copy.ends_in) : "");
+}
+
 std::string to_text(const api::PrecopyStatus& copy) {
   std::string out =
       "pass " + std::to_string(copy.pass) + ", " + std::to_string(copy.remaining.count / 1'024) +
@@ -340,6 +368,8 @@ api::Status status_of(Instant now, const Reconciler& reconciler) {
     out.clears_in = waits->clears_in;
   }
   if (pool.repair) out.repair = pool.repair->activity();
+  if (pool.repair_copy) *out.repair += "; " + to_text(status_of(*pool.repair_copy));
+  out.old_copies = old_copies(now, pool);
   if (pool.reboot.plan().step != RebootStep::done) out.reboot = pool.reboot.activity();
   out.dry_run = pool.settings.dry_run;
   for (const Host* host : pool.in_order())

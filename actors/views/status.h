@@ -28,6 +28,9 @@ api::VmStatus vm_status(reactor::Instant now, const Reconciler& reconciler, cons
 std::vector<api::MigrationStatus> migrations_of(reactor::Instant now, const Pool& pool);
 /// None: no copy runs, or QEMU has not reported on it yet.
 std::optional<api::PrecopyStatus> precopy_status(const Migration& migration);
+/// None: the migration is not copying local disks now.
+std::optional<api::DiskCopyStatus> disk_copy_status(const Migration& migration);
+std::string to_text(const api::DiskCopyStatus& copy);
 std::string to_text(const api::PrecopyStatus& copy);
 /// Why nemuri starts nothing new. None: the pool's state is `leading`.
 std::optional<api::Wait> pool_waits(reactor::Instant now, const Reconciler& reconciler);

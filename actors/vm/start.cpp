@@ -88,6 +88,7 @@ StartStep Start::prepare(Instant now, const StartFacts& facts) {
   if (facts.host == StartFacts::Host::silent) return refuse("the host does not answer");
   if (facts.host == StartFacts::Host::in_maintenance)
     return may_leave(facts) ? leave(now, facts) : refuse("the host is in maintenance");
+  if (facts.awaits_disks) return wait_for_disks(now);
   if (phase_ == StartPhase::backoff) phase_ = StartPhase::wanted;
   if (phase_ == StartPhase::probing && facts.may_run_on)
     enter(StartPhase::checked, now + kAnswersWithin);
@@ -120,6 +121,18 @@ StartStep Start::conclude_probe(Instant now, const StartFacts& facts) {
   enter(StartPhase::starting, now + kUsualStart);
   if (!failing_since_) waits_.reset();
   return {StartAction::call_libvirt};
+}
+
+// The merge of an overlay takes seconds or minutes.
+StartStep Start::wait_for_disks(Instant now) {
+  constexpr Duration kLookAgain{1'000}, kMergeTakes{600'000};
+  if (!lacks_since_) lacks_since_ = now;
+  if (now >= *lacks_since_ + kMergeTakes)
+    return refuse("the last move of its local disks is not finished; see nemuri status");
+  phase_ = StartPhase::wanted;
+  StartStep out = wait({ReasonCode::start_awaits_disks});
+  out.deadline = now + kLookAgain;
+  return out;
 }
 
 StartStep Start::leave(Instant now, const StartFacts& facts) {

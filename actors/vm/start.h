@@ -59,6 +59,7 @@ struct StartFacts {
   bool runs = false, may_run = false;  ///< the VM, on this host
   bool may_leave = false;              ///< the host defines the VM, and nemuri may move that
   bool pool_repairs = false, is_in_repair = false;  ///< only one move or repair runs at a time
+  bool awaits_disks = false;  ///< the host has not finished a move of the VM's local disks
   // The rest is needed only if the host is ready.
   std::optional<OtherHost> may_run_on{};
   std::string why_not_boot{};  ///< about old definitions and saved memory
@@ -155,6 +156,7 @@ class Start {
   StartStep take(reactor::Instant now, const MoveEnded& move);
   bool may_leave(const StartFacts& facts) const { return facts.may_leave && !has_tried_to_leave_; }
   StartStep leave(reactor::Instant now, const StartFacts& facts);
+  StartStep wait_for_disks(reactor::Instant now);
   StartStep wait_for_move(reactor::Instant now, const StartFacts& facts);
   StartStep conclude_probe(reactor::Instant now, const StartFacts& facts);
   StartStep refuse(const std::string& why) const;

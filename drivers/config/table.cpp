@@ -149,6 +149,9 @@ Table migration(actors::MigrationSettings& m, actors::FlappingSettings& f) {
       {"migration.tls", Flag{&m.tls},
        "Encrypts the memory of migrating VMs. Switch it off only if migrations have [a network of "
        "their own](security.md#migrations)."},
+      {"migration.local_disks", Flag{&m.local_disks},
+       "Lets nemuri move VMs together with [their local disks](local-disks.md). This has no effect "
+       "with OpenStack."},
       {"migration.max_parallel", NumberOrAuto{&m.max_parallel, 1, 10'000},
        "How many migrations run at the same time in the pool. Further migrations wait in a "
        "queue. Resumes of broken migrations do not count. `auto`: half the number of hosts, "

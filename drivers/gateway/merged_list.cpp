@@ -5,6 +5,7 @@
 
 #include "drivers/gateway/procedure_numbers.h"
 #include "drivers/settings.h"
+#include "drivers/xml/disks_xml.h"
 
 namespace drivers::gateway {
 
@@ -42,6 +43,13 @@ void skip_field(char field, Decoder& in) {
   if (field == 'n') in.number();
 }
 
+// A volume begins with the name of its storage pool. No other object has the name of a hidden one.
+std::string volume_name_in(std::string_view fields, const std::string& item) {
+  Decoder in{item};
+  if (fields == "ttt") in.text();
+  return fields.starts_with('t') ? in.text() : "";
+}
+
 }  // namespace
 
 // A call for names has the arguments of the call for their count, and then the most names.
@@ -74,8 +82,10 @@ void MergedList::add(const Message& reply) {
       skip_field(field, in);
     const std::string item{begin.substr(0, begin.size() - in.rest().size())};
     const std::string key = is_known_by_name ? Decoder{item}.text() : item;
-    hides_one |= key == kStatePool;
-    if (in.ok() && key != kStatePool && items_.size() < max_ && keys_.insert(key).second)
+    const bool is_hidden =
+        key == kStatePool || xml::is_hidden_volume(volume_name_in(fields_, item));
+    hides_one |= is_hidden;
+    if (in.ok() && !is_hidden && items_.size() < max_ && keys_.insert(key).second)
       items_.push_back(item);
   }
   if (form_ == Form::objects && !hides_one) longest_ = std::max<std::size_t>(longest_, in.number());

@@ -16,6 +16,7 @@
 #include "drivers/libvirt/snapshot_calls.h"
 #include "drivers/pause_mark.h"
 #include "drivers/xml/capabilities_xml.h"
+#include "drivers/xml/disks_xml.h"
 #include "drivers/xml/edits.h"
 
 namespace drivers::libvirt {
@@ -238,6 +239,7 @@ Result<Description> description_of(const Conn& conn, const VmId& vm, const Domai
   if (text && text->size() > xml::kMaxDefinitionBytes)
     return reactor::Error{Errc::refused,
                           tried + ": it is longer than 256 KiB; shorten its metadata"};
+  if (text) text = xml::without_overlays(*text);
   const bool persistent = text && virDomainIsPersistent(domain.get()) != 0;
   if (text && state && is_part(*state))
     return Description{*text, {}, persistent, xml::summary_of(*text)};

@@ -181,9 +181,13 @@ std::optional<actors::ports::MigrationProgress> to_progress(const virTypedParame
   const auto figure = [&](std::string_view field) {
     return std::max<std::int64_t>(find(params, count, field), 0);
   };
-  if (figure(VIR_DOMAIN_JOB_OPERATION) != VIR_DOMAIN_JOB_OPERATION_MIGRATION_OUT ||
-      figure(VIR_DOMAIN_JOB_MEMORY_PROCESSED) == 0)
+  if (figure(VIR_DOMAIN_JOB_OPERATION) != VIR_DOMAIN_JOB_OPERATION_MIGRATION_OUT)
     return std::nullopt;
+  if (figure(VIR_DOMAIN_JOB_MEMORY_PROCESSED) == 0) {
+    const actors::Kib mirrored{figure(VIR_DOMAIN_JOB_DISK_PROCESSED) / 1'024};
+    if (mirrored == actors::Kib{}) return std::nullopt;
+    return actors::ports::MigrationProgress{.mirrored = mirrored};
+  }
   const std::int64_t page_kib =
       std::min(figure(VIR_DOMAIN_JOB_MEMORY_PAGE_SIZE) / 1'024, kMaxPageKib);
   return actors::ports::MigrationProgress{

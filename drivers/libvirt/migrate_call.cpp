@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <libvirt/virterror.h>
 
+#include "drivers/libvirt/disk_mirror.h"
 #include "drivers/libvirt/mapping.h"
 #include "drivers/member.h"
 #include "reactor/resolver.h"
@@ -62,6 +63,10 @@ unsigned flags_of(const MigrateCall& call, MigrateKind kind, virDomainPtr domain
   if (call.tls) flags |= VIR_MIGRATE_TLS;
   if (call.method.streams > 1) flags |= VIR_MIGRATE_PARALLEL;
   if (call.method.throttle_pct > 0) flags |= VIR_MIGRATE_AUTO_CONVERGE;
+  if (call.mirrored) flags |= VIR_MIGRATE_PAUSED;
+  // Without synchronous writes, a guest that writes faster than the link would never arrive.
+  if (call.mirrored && !call.mirrored->empty())
+    flags |= VIR_MIGRATE_NON_SHARED_INC | VIR_MIGRATE_NON_SHARED_SYNCHRONOUS_WRITES;
   if (virDomainIsPersistent(domain) == 1)
     flags |= VIR_MIGRATE_PERSIST_DEST | VIR_MIGRATE_UNDEFINE_SOURCE;
   return flags;
@@ -181,11 +186,22 @@ MigrateEnd migrate(const std::string& source_uri, Owner owner, const MigrateCall
     }
   Params params;
   fill(params, call);
+  std::jthread guard;
+  if (call.mirrored) {
+    const auto definitions = definitions_for_target(domain.get(), call);
+    if (!definitions) return {left_alone(tried, "its disks have changed meanwhile"), {}};
+    params.text(VIR_MIGRATE_PARAM_DEST_XML, definitions->running);
+    params.text(VIR_MIGRATE_PARAM_PERSIST_XML, definitions->permanent);
+    for (const std::string& disk : *call.mirrored)
+      params.text(VIR_MIGRATE_PARAM_MIGRATE_DISKS, disk);
+    guard = guard_overlays(domain.get(), call);
+  }
   const unsigned flags = flags_of(call, kind, domain.get());
   job.may_run = true;
   const int code = virDomainMigrateToURI3(domain.get(), call.target_uri.c_str(), params.list(),
                                           params.count(), flags);
   const Fault fault = last_fault();
+  guard = {};
   job.may_run = virConnectIsAlive(conn.value().get()) != 1;
   if (code == 0) return {Unit{}, {}};
   if (kind == MigrateKind::whole && came_second(conn.value(), call.vm, fault))

@@ -16,6 +16,14 @@ inline constexpr std::size_t kMax<std::optional<actors::ports::ProbeResult>> =
     8 * actors::ports::kMaxProbeBytes;
 template <>
 inline constexpr std::size_t kMax<std::optional<actors::ports::MemoryPlan>> = 1 << 20;
+template <>
+inline constexpr std::size_t kMax<std::optional<actors::ports::DiskOrder>> =
+    2 * actors::ports::kMaxProbeBytes;
+template <>
+inline constexpr std::size_t kMax<std::optional<actors::ports::DiskAnswer>> =
+    2 * actors::ports::kMaxProbeBytes;
+template <>
+inline constexpr std::size_t kMax<std::optional<std::vector<actors::ports::DiskRecord>>> = 4 << 20;
 
 namespace {
 
@@ -51,6 +59,8 @@ std::string fault_of(const InventoryVm& vm) {
   if (std::max({vm.attachments.blockers.size(), vm.attachments.backends.size(),
                 vm.attachments.disks.size()}) > Attachments::kMax)
     return where + "attachments: too many";
+  if (const auto& disks = vm.attachments.local_disks; disks && !amount_ok(disks->size.count))
+    return where + "local_disks: out of range";
   return {};
 }
 
@@ -84,6 +94,12 @@ bool good(const HostFacts& facts) {
                is_text(cpu->energy_preference) && is_text(cpu->idle_option) &&
                is_text(cpu->tuned_profile)))
     return false;
+  const auto is_room = [](const auto& one) {
+    return is_text(one.first) && amount_ok(one.second.count);
+  };
+  if (const auto& room = facts.copier; room && (room->folders.size() > DiskRoom::kMaxFolders ||
+                                                !std::ranges::all_of(room->folders, is_room)))
+    return false;
   if (facts.tls && !is_text(facts.tls->fault.value_or(""))) return false;
   return facts.version >= 1 && is_text(facts.qemu_user) &&
          std::ranges::all_of(facts.duties, is_text) &&
@@ -94,7 +110,19 @@ bool good(const HostFacts& facts) {
          facts.last_port >= facts.first_port && facts.last_port <= kMaxPort;
 }
 
+bool good(const std::vector<DiskRecord>& records) {
+  const auto is_in_range = [](const DiskRecord& one) {
+    constexpr DiskMove kMaxMove = DiskMove{1} << 52;
+    return amount_ok(one.copy_size.count) && one.accepted >= 0 && one.accepted <= one.move &&
+           one.move <= kMaxMove && is_text(one.peer.text);
+  };
+  return records.size() <= DiskRecord::kMax && std::ranges::all_of(records, is_in_range) &&
+         std::ranges::adjacent_find(records, std::greater_equal{}, &DiskRecord::vm) ==
+             records.end();
+}
+
 std::string fault_of(const HostInfo& info) {
+  if (info.disks && !good(*info.disks)) return "disks: too many, unsorted, or out of range";
   if (info.vms.size() > kMaxVms) return "vms: " + std::to_string(info.vms.size()) + " VMs";
   if (info.autostart && info.autostart->size() > kMaxVms) return "autostart: too many VMs";
   if (info.uses.size() > VmUse::kMax) return "uses: too many";
@@ -135,6 +163,9 @@ Result<AgentCommand> decode_command(const Value& fields) {
   if (command.ok() &&
       command.value().memory.has_value() != (command.value().kind == CommandKind::plan_memory))
     return malformed("command", "memory: missing, not understood, or in another kind of command");
+  if (command.ok() &&
+      command.value().disks.has_value() != (command.value().kind == CommandKind::disks))
+    return malformed("command", "disks: missing, not understood, or in another kind of command");
   return command;
 }
 

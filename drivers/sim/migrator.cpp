@@ -69,6 +69,13 @@ void Migrator::begin(std::size_t vm, std::size_t source, std::size_t target,
   after(link_.setup, moves_.emplace(vm, std::move(move)).first->second, &Migrator::accepted);
 }
 
+void Migrator::mirror_disks(std::size_t vm, bool loses_last_answer) {
+  const auto found = moves_.find(vm);
+  if (found == moves_.end() || found->second.began != loop_.now()) return;
+  found->second.mirrors = true;
+  found->second.loses_last_answer = loses_last_answer;
+}
+
 Result<Unit> Migrator::abort(std::size_t vm) {
   const auto found = moves_.find(vm);
   if (found == moves_.end()) return Error{Errc::refused, "aborting: no migration is active"};
@@ -157,6 +164,9 @@ void Migrator::send(Move& move, std::int64_t bytes, Step then) {
 void Migrator::accepted(Move& move) {
   if (!move.paused && !executes(world_.domain(move.source, move.vm)->state))
     return paused_meanwhile(move);
+  if (world_.vms()[move.vm].has_local_disks() &&
+      !world_.disk_on(move.target, move.vm).has_real_name)
+    return give_up(move, "cannot access storage file");
   world_.appear(move.target, move.vm, DomainState::paused_migrating);
   world_.copy_pause_mark(move.vm, move.source, move.target);
   world_.announce(move.target, move.vm, DomainEvent::arriving);
@@ -254,6 +264,7 @@ void Migrator::all_arrived(Move& move) {
   if (!move.postcopy) resumed(move);
   move.arrived = true;
   world_.slow_down(move.target, move.vm, 0);
+  if (move.mirrors) return arrives_paused(move);
   world_.set_state(move.target, move.vm,
                    move.paused ? DomainState::paused : DomainState::running_migrated, false);
   world_.announce(move.target, move.vm,
@@ -261,8 +272,29 @@ void Migrator::all_arrived(Move& move) {
   after(move.postcopy ? kBetweenEvents : kSourceEnds, move, &Migrator::source_gone);
 }
 
+void Migrator::arrives_paused(Move& move) {
+  if (LocalDisk& there = world_.disk_on(move.target, move.vm);
+      there.version == LocalDisk::kLacksOverlays)
+    there.version = world_.disk_on(move.source, move.vm).version;
+  world_.set_pause_mark(move.vm, move.source, move.target);
+  world_.set_state(move.target, move.vm, DomainState::paused, false);
+  world_.announce(move.target, move.vm, DomainEvent::suspended);
+  after(kSourceEnds, move,
+        move.loses_last_answer ? &Migrator::source_goes_on : &Migrator::source_gone);
+}
+
+// The paused copy stays on the target.
+void Migrator::source_goes_on(Move& move) {
+  stop(move);
+  if (world_.domain(move.source, move.vm))
+    world_.set_state(move.source, move.vm,
+                     move.paused ? DomainState::paused : DomainState::running_canceled, false);
+  finish(move, Error{Errc::outcome_unknown, "lost the connection to the target"});
+}
+
 void Migrator::source_gone(Move& move) {
   move.over = true;
+  if (move.mirrors && !world_.domain(move.target, move.vm)) world_.lose(move.vm);
   if (!move.stays_defined) world_.undefine(move.source, move.vm);
   world_.end(move.source, move.vm, actors::ports::ShutoffReason::migrated);
   after(kBetweenEvents, move, &Migrator::report);

@@ -46,6 +46,9 @@ class Migrator {
   /// `bare`: the VM stays defined on the source, and is not defined on the target.
   void begin(std::size_t vm, std::size_t source, std::size_t target,
              const actors::ports::MigrationMethod& method, Done done, bool bare = false);
+  /// Lets the migration that has just begun mirror local disks, so that the VM arrives paused. If
+  /// the target's last answer gets lost, the source lets the guest go on.
+  void mirror_disks(std::size_t vm, bool loses_last_answer);
   /// Errors: refused (the VM does not migrate, or its migration has switched).
   reactor::Result<reactor::Unit> abort(std::size_t vm);
 
@@ -89,6 +92,7 @@ class Migrator {
   void hold(std::size_t host, bool held, bool cut);
 
   const LinkModel& link() const { return link_; }
+  Network& network() { return network_; }
   std::size_t under_way() const { return moves_.size(); }
   bool migrating(std::size_t vm) const { return moves_.contains(vm); }
   /// True if the host is source or target of a running migration. False for a host that crashed,
@@ -115,7 +119,8 @@ class Migrator {
     bool bare = false;     ///< the target does not define the VM
     bool stays_defined = false;  ///< the definition stays on the source
     bool paused = false;         ///< the VM was paused before the migration, and stays paused
-    bool over = false;           ///< nothing is left to copy; only the call has not returned yet
+    bool mirrors = false, loses_last_answer = false;  ///< see mirror_disks()
+    bool over = false;  ///< nothing is left to copy; only the call has not returned yet
     std::int64_t passes = 0, bytes = 0;
     Duration downtime_limit = actors::ports::kDefaultDowntime;
     Period period{};
@@ -146,6 +151,8 @@ class Migrator {
   void fault_pages(Move& move);
   void resumed(Move& move);
   void all_arrived(Move& move);
+  void arrives_paused(Move& move);
+  void source_goes_on(Move& move);
   void source_gone(Move& move);
   void report(Move& move);
   void call_returns(Move& move);

@@ -94,6 +94,8 @@ void Migrator::daemon_died(std::size_t host) {
     Move& move = moves_.at(vm);
     if (stage_of(move) == Stage::before_switch) {
       give_up(move, "end of file while reading data: client socket is closed");
+    } else if (move.mirrors) {
+      source_goes_on(move);
     } else if (move.target == host) {
       daemon_of_target_died(move);
     } else {

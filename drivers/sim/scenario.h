@@ -142,7 +142,11 @@ struct VmModel {
   bool pins_memory = false;  ///< as in actors::ports::VmRequirements
   CpuMode cpu = CpuMode::host_passthrough;
   std::optional<actors::ports::Binding> binding{};
+  actors::Kib local_disks{};  ///< the data on them; 0: its disk is on the shared storage
 };
+
+/// The median VM of Fedora's infrastructure has 16 GiB of memory and 97 GiB of disk.
+inline constexpr std::int64_t kUsualDisksOfMemory = 6;
 
 /// What the guest keeps in RAM as long as Linux has a choice.
 inline actors::Kib minimum_of(const VmModel& vm) {
@@ -190,7 +194,9 @@ enum class FaultKind {
   bmc_foreign,        ///< the host's BMC address leads to a server outside the pool
   gateway_silent,     ///< the controller does not reach the gateway
   swap_slow,          ///< the host's swap is as slow as a rotating disk
-  swap_full           ///< another program takes all free swap of the host
+  swap_full,          ///< another program takes all free swap of the host
+  copier_killed,      ///< the host's copiers are killed, and new ones fail
+  disk_full           ///< the host has no space for the local disks of a VM
 };
 constexpr auto names(FaultKind) {
   using namespace std::string_view_literals;
@@ -205,7 +211,7 @@ constexpr auto names(FaultKind) {
       "controller_killed"sv, "lease_lost"sv,        "shutdown_hangs"sv,    "switched_off"sv,
       "qemu_upgraded"sv,     "host_dead"sv,         "address_silent"sv,    "bmc_stale"sv,
       "bmc_swapped"sv,       "bmc_foreign"sv,       "gateway_silent"sv,    "swap_slow"sv,
-      "swap_full"sv};
+      "swap_full"sv,         "copier_killed"sv,     "disk_full"sv};
 }
 
 /// The faults during which a host has no power.

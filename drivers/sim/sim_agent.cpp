@@ -6,7 +6,10 @@
 namespace drivers::sim {
 
 using actors::ports::AgentState;
+using actors::ports::Condition;
 using actors::ports::HostInfo;
+using actors::ports::Resource;
+using actors::ports::ResourceStatus;
 
 namespace {
 
@@ -17,10 +20,17 @@ constexpr Duration kUpBefore{1'000'000};
 constexpr Duration kBoots{20'000};   // from power-on until the agent runs
 constexpr Duration kUpApart{1'000};  // difference of the uptimes of two neighbouring hosts
 
+actors::ports::Attachments attachments_of(const Vm& vm) {
+  if (!vm.has_local_disks()) return {.backends = {kShare}};
+  return {.blockers = {{disk_of(vm.id, vm.model), actors::ports::Condition::local_file}},
+          .local_disks = {{vm.model.local_disks, kLocalFolder}}};
+}
+
 }  // namespace
 
-SimAgent::SimAgent(AgentWorld shared, std::size_t host)
+SimAgent::SimAgent(AgentWorld shared, SimCopiers& copiers, std::size_t host)
     : shared_(shared),
+      copiers_(copiers),
       host_(host),
       boot_{"boot-of-" + model().plan.name.text},
       up_before_(kUpBefore + kUpApart * static_cast<std::int64_t>(host)),
@@ -71,6 +81,8 @@ void SimAgent::end() {
   reclaimer_ = {};
   oom_guard_ = {};
   told_to_sleep_.reset();
+  disk_jobs_ = {};
+  copiers_.hang_up(host_);
 }
 
 // After a boot, the agent remembers only the epoch, which is in the last commands.
@@ -145,16 +157,16 @@ void SimAgent::put_info() {
     info.facts->lost_mounts = {{{kShare, "it is no longer mounted"}}};
   info.facts->swap = swap_;
   info.uses = uses();
+  if (shared_.world.has_local_disks()) {
+    info.facts->copier.emplace();
+    info.disks = copiers_.records_of(host_);
+  }
   if (shared_.migrator.link().encrypted) info.facts->migration_tls = true;
   info.vms.reserve(shared_.world.hosts()[host_].domains.size());
   for (const Domain& domain : shared_.world.hosts()[host_].domains) {
     const Vm& vm = shared_.world.vms()[domain.vm];
-    info.vms.push_back({vm.id,
-                        vm.model.name,
-                        static_cast<std::int32_t>(vm.model.vcpus),
-                        vm.model.memory,
-                        std::nullopt,
-                        {.backends = {kShare}}});
+    info.vms.push_back({vm.id, vm.model.name, static_cast<std::int32_t>(vm.model.vcpus),
+                        vm.model.memory, std::nullopt, attachments_of(vm)});
   }
   for (const std::size_t vm : autostart_)
     if (shared_.world.hosts()[host_].defined.contains(vm))
@@ -205,31 +217,59 @@ void SimAgent::hear(const actors::CommandId& id, const actors::ports::AgentComma
         domains_changed();
       return;
     case actors::ports::CommandKind::plan_memory: return follow(*command.memory);
+    case actors::ports::CommandKind::disks: return follow(id, *command.disks);
     case actors::ports::CommandKind::judge_start:
     case actors::ports::CommandKind::identify: return;
   }
 }
 
 void SimAgent::probe(const actors::CommandId& id, const actors::ports::Probe& probe) {
-  using actors::ports::Condition;
   if (meets(FaultKind::libvirtd_killed)) return;
   actors::ports::ProbeResult result{probe.id};
-  if (probe.vm)
+  if (probe.vm) {
+    const auto vm = shared_.world.find(*probe.vm);
+    const Resource disk = disk_of(*probe.vm, vm ? shared_.world.vms()[*vm].model : VmModel{});
+    const auto condition = meets(FaultKind::qemu_upgraded) ? Condition::replaced : Condition::ok;
     result.resources.push_back(
-        {.resource = disk_of(*probe.vm),
-         .condition = meets(FaultKind::qemu_upgraded) ? Condition::replaced : Condition::ok,
-         .backend = kShare});
+        disk.id.starts_with(kShare)
+            ? ResourceStatus{.resource = disk, .condition = condition, .backend = kShare}
+            : ResourceStatus{disk, Condition::local_file});
+  }
   for (const actors::ports::VmUse& use : uses())
     if (use.vm == probe.vm) result.uses.push_back(use);
-  const auto condition = meets(FaultKind::storage_lost) ? Condition::unavailable : Condition::ok;
-  for (const actors::ports::Resource& resource : probe.resources)
-    if (resource.id.starts_with(kShare))
-      result.resources.push_back({.resource = resource, .condition = condition, .backend = kShare});
-    else if (shared_.world.file_on(host_, resource.id).empty())
-      result.resources.push_back({.resource = resource, .condition = Condition::missing});
-    else
-      result.resources.push_back({.resource = resource, .condition = Condition::local_file});
+  for (const Resource& resource : probe.resources)
+    result.resources.push_back(status_of(resource));
   act(actors::agent::Say{{.host = {}, .command = id, .detail = {}, .probe = std::move(result)}});
+}
+
+ResourceStatus SimAgent::status_of(const Resource& resource) const {
+  if (resource.id.starts_with(kShare))
+    return {.resource = resource,
+            .condition = meets(FaultKind::storage_lost) ? Condition::unavailable : Condition::ok,
+            .backend = kShare};
+  const auto vm = resource.id.starts_with(kLocalFolder)
+                      ? VmId::parse(resource.id.substr(resource.id.rfind('/') + 1))
+                      : std::nullopt;
+  const bool exists = vm ? shared_.world.disk_on(host_, *shared_.world.find(*vm)).has_real_name
+                         : !shared_.world.file_on(host_, resource.id).empty();
+  return {resource, exists ? Condition::local_file : Condition::missing};
+}
+
+void SimAgent::follow(const actors::CommandId& id, const actors::ports::DiskOrder& order) {
+  const auto job = actors::agent::DiskJobs::key_of(order);
+  const auto reply = [this, id, job](const actors::ports::DiskReport& report) {
+    act(actors::agent::Say{{.host = {},
+                            .command = id,
+                            .detail = {},
+                            .disks = {{job.vm, job.move, job.step, report}}}});
+  };
+  const auto decision = disk_jobs_.take(order);
+  for (const auto& other : decision.called_off)
+    copiers_.hang_up(host_, other);
+  if (!decision.starts) return reply(decision.so_far);
+  copiers_.start(host_, order, [this, job, reply](const actors::ports::DiskReport& report) {
+    if (disk_jobs_.take(job, report)) reply(report);
+  });
 }
 
 void SimAgent::end_incoming(const actors::CommandId& id, const actors::VmId& vm) {
@@ -274,6 +314,7 @@ actors::agent::SleepChecked SimAgent::look(int number) const {
   if (!domains.empty())
     return {number, actors::agent::Presence::in_use,
             "domain " + shared_.world.vms()[domains.front().vm].model.name + " is here"};
+  if (disk_jobs_.is_busy()) return {number, actors::agent::Presence::unknown, "its copier works"};
   if (shared_.migrator.involves(host_))
     return {number, actors::agent::Presence::in_use, "a migration comes or goes"};
   return {number, actors::agent::Presence::quiet, {}};

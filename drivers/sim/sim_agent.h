@@ -14,7 +14,7 @@
 #include "actors/agent/suspend_machine.h"
 #include "drivers/sim/agent_outlet.h"
 #include "drivers/sim/faults.h"
-#include "drivers/sim/migrator.h"
+#include "drivers/sim/sim_copiers.h"
 
 namespace drivers::sim {
 
@@ -30,7 +30,7 @@ struct AgentWorld {
 
 class SimAgent {
  public:
-  SimAgent(AgentWorld shared, std::size_t host);
+  SimAgent(AgentWorld shared, SimCopiers& copiers, std::size_t host);
 
   /// Call this once, before the loop runs.
   void start();
@@ -72,6 +72,8 @@ class SimAgent {
 
   void end_incoming(const actors::CommandId& id, const actors::VmId& vm);
   void probe(const actors::CommandId& id, const actors::ports::Probe& probe);
+  actors::ports::ResourceStatus status_of(const actors::ports::Resource& resource) const;
+  void follow(const actors::CommandId& id, const actors::ports::DiskOrder& order);
   void feed(const actors::agent::PowerEvent& event);
   void act(const actors::agent::CheckSleep& look);
   void act(const actors::agent::Say& say);
@@ -106,6 +108,8 @@ class SimAgent {
   void act(const actors::agent::PauseAction& action);
 
   AgentWorld shared_;
+  SimCopiers& copiers_;
+  actors::agent::DiskJobs disk_jobs_;
   const std::size_t host_;
   std::size_t named_ = host_;
   actors::BootId boot_;

@@ -28,7 +28,7 @@ bool changes_inventory(DomainEvent domain_event) {
 
 SimAgents::SimAgents(AgentWorld shared, SimStore& stream) : shared_(shared), stream_(stream) {
   for (std::size_t host = 0; host < shared.world.hosts().size(); ++host)
-    agents_.push_back(std::make_unique<SimAgent>(shared, host));
+    agents_.push_back(std::make_unique<SimAgent>(shared, copiers_, host));
   shared.world.add(*this);
 }
 
@@ -40,6 +40,7 @@ void SimAgents::start() {
 void SimAgents::check() {
   for (const auto& agent : agents_)
     agent->check();
+  copiers_.check();
 }
 
 void SimAgents::reconnected() {
@@ -68,6 +69,7 @@ void SimAgents::deliver(const HostId& host, const CommandId& id, const AgentComm
 void SimAgents::power_changed(std::size_t host) {
   agents_[host]->power_changed();
   agents_[host]->check();
+  copiers_.check();
 }
 
 void SimAgents::happened(std::size_t host, std::size_t vm, DomainEvent domain_event) {

@@ -39,6 +39,8 @@ class SimAgents final : public actors::ports::AgentCommands, private WorldListen
 
   AgentWorld shared_;
   SimStore& stream_;
+  SimCopiers copiers_{shared_.loop, shared_.world, shared_.migrator, shared_.faults,
+                      [this](std::size_t host) { agents_[host]->domains_changed(); }};
   std::vector<std::unique_ptr<SimAgent>> agents_;
 };
 

@@ -105,7 +105,7 @@ actors::ports::DefinitionSummary summary_of(const VmId& vm, const VmModel& model
   actors::ports::DefinitionSummary out{.disks = "none",
                                        .tie = is_left_alone ? "has the label manage=no" : "",
                                        .needs = requirements_of(vm, model),
-                                       .resources = {disk_of(vm)}};
+                                       .resources = {disk_of(vm, model)}};
   if (model.has_tpm) out.state_files = {std::string{actors::ports::kTpmFolder} + vm.text()};
   return out;
 }
@@ -423,6 +423,12 @@ void SimHypervisor::migrate_now(const MigrateCall& call, const Done<Unit>& done)
                      "migrating " + world_.vms()[*vm].model.name + ": client socket is closed"};
   if (faults_.now(FaultKind::request_lost, call.source) || !daemon_runs(*target))
     return done(closed);
+  if (call.mirrored) {
+    if (world_.disk_on(*source, *vm).record.state != actors::ports::DiskState::released)
+      return done(Error{Errc::busy, "its disks have changed meanwhile"});
+    migrator_.begin(*vm, *source, *target, call.method, done);
+    return migrator_.mirror_disks(*vm, faults_.now(FaultKind::answer_lost, call.source));
+  }
   if (!faults_.now(FaultKind::answer_lost, call.source))
     return migrator_.begin(*vm, *source, *target, call.method, done);
   migrator_.begin(*vm, *source, *target, call.method, [](const auto&) {});
@@ -489,6 +495,7 @@ Result<Unit> SimHypervisor::unpause(std::size_t host, std::size_t vm) {
 // libvirt knows only its own host, so it also starts a VM that runs on another one.
 Result<Unit> SimHypervisor::start(std::size_t host, std::size_t vm) {
   if (world_.domain(host, vm)) return Error{Errc::refused, "the domain is there already"};
+  if (!world_.has_disks_for(host, vm)) return Error{Errc::refused, "it cannot use its disks here"};
   world_.begin(host, vm);
   return Unit{};
 }

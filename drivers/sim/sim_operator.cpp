@@ -212,7 +212,8 @@ bool SimOperator::resume(std::size_t vm) {
 
 bool SimOperator::begin(std::size_t vm) {
   const auto host = defined_on(vm);
-  if (!host || !reaches(*host) || !clear_remains(vm)) return false;
+  if (!host || !reaches(*host) || !world_.has_disks_for(*host, vm) || !clear_remains(vm))
+    return false;
   world_.wish(vm, Wish::runs);
   world_.begin(*host, vm);
   return true;

@@ -100,6 +100,8 @@ World::World(reactor::Scheduler& loop, const Scenario& scenario)
                     .booted_with = hosts_[host].model.cpu_generation});
     hosts_[host].domains.push_back({.vm = vm, .domain_id = ++runs_});
     define(host, vm);
+    if (vms_[vm].has_local_disks()) disk_on(host, vm) = {.has_real_name = true, .version = 0};
+    has_local_disks_ |= vms_[vm].has_local_disks();
     follow_load(vm);
     follow_needs(vm, 0);
     if (hosts_[host].domains.size() == 1) stir(vm);  // the host may be too full
@@ -292,9 +294,24 @@ void World::begin(std::size_t host, std::size_t vm) {
   vms_[vm].booted_with = hosts_[host].model.cpu_generation;
   vms_[vm].memory.boot(vms_[vm].model);
   if (hosts_[host].defined.contains(vm)) hosts_[host].defined.at(vm).outdated = false;
+  write_to_disks(host, vm);
   appear(host, vm, DomainState::running);
   set_state(host, vm, DomainState::running, false);
   announce(host, vm, actors::ports::DomainEvent::started);
+}
+
+bool World::has_disks_for(std::size_t host, std::size_t vm) const {
+  if (!vms_[vm].has_local_disks()) return true;
+  const auto disk = hosts_[host].disks.find(vm);
+  return disk != hosts_[host].disks.end() && disk->second.has_real_name &&
+         !forbids_start(disk->second.record.state);
+}
+
+void World::write_to_disks(std::size_t host, std::size_t vm) {
+  if (!vms_[vm].has_local_disks()) return;
+  LocalDisk& disk = disk_on(host, vm);
+  if (!disk.has_real_name || disk.version != vms_[vm].disk_version) lost_writes_.push_back(vm);
+  disk.version = ++vms_[vm].disk_version;
 }
 
 std::int64_t World::cpu_needed(std::size_t host, std::size_t vm) const {
@@ -310,6 +327,7 @@ void World::set_state(std::size_t host, std::size_t vm, DomainState state, bool 
   bring_up_to_date(hosts_[host]);
   Domain* here = find_domain(host, vm);
   INVARIANT(here);
+  if (executes(state) && !executes(here->state)) write_to_disks(host, vm);
   here->state = state;
   here->job = job;
   here->io_error &= state == DomainState::paused;
@@ -424,7 +442,12 @@ void World::crash(std::size_t host) {
   for (const Domain& domain : hosts_[host].domains) {
     leaves(host, domain);
     const bool last = vms_[domain.vm].on.empty();
-    if (last || executes(domain.state) || domain.state == DomainState::paused) lose(domain.vm);
+    const bool is_unaccepted =
+        vms_[domain.vm].has_local_disks() &&
+        disk_on(host, domain.vm).record.state == actors::ports::DiskState::incoming;
+    if (is_unaccepted) disk_on(host, domain.vm).version = LocalDisk::kBroken;  // not synced yet
+    const bool is_complete = executes(domain.state) || domain.state == DomainState::paused;
+    if (last || (is_complete && !is_unaccepted)) lose(domain.vm);
   }
   hosts_[host].domains.clear();
   share(hosts_[host]);

@@ -9,11 +9,13 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <utility>
 #include <vector>
 
 #include "actors/ports/facts.h"
 #include "actors/ports/vm_snapshots.h"
 #include "drivers/sim/load_tape.h"
+#include "drivers/sim/local_disk.h"
 #include "drivers/sim/scenario.h"
 #include "drivers/sim/sla.h"
 #include "drivers/sim/swapped_memory.h"
@@ -74,6 +76,7 @@ struct Host {
   SwapDisk disk{};
   std::optional<Kib> foreign_swap{};  ///< another program has taken all swap that was free
   Kib swap_written{};
+  std::map<std::size_t, LocalDisk> disks{};  ///< by VM
 };
 
 /// Describes the VM's most recently ended domain.
@@ -114,7 +117,10 @@ struct Vm {
   GuestMemory memory{model};
   HourlyStalls stalls{};
   std::int64_t booted_with = 0;  ///< the CPU generation of the host where it booted
+  /// Grows each time the guest goes on with its local disks, because it then writes to them.
+  std::int64_t disk_version = 0;
 
+  bool has_local_disks() const { return model.local_disks > Kib{}; }
   bool runs_nowhere() const { return lost || wish == Wish::off; }
   // These three return bytes.
   std::int64_t bytes_to_copy() const;
@@ -134,10 +140,13 @@ struct Totals {
 /// "00000000-0000-4000-8000-000000000001".
 VmId vm_id(std::size_t place);
 
-/// The storage that all hosts share. Each VM has one disk there.
+/// The storage that all hosts share. Most VMs have one disk there.
 inline constexpr const char* kShare = "/shared";
-inline actors::ports::Resource disk_of(const VmId& vm) {
-  return {.id = kShare + ('/' + vm.text()), .writable = true};
+/// Each host has this folder, for the disks of VMs with `local_disks`.
+inline constexpr const char* kLocalFolder = "/local";
+inline actors::ports::Resource disk_of(const VmId& vm, const VmModel& model) {
+  return {.id = (model.local_disks > Kib{} ? kLocalFolder : kShare) + ('/' + vm.text()),
+          .writable = true};
 }
 
 /// Gets the events of all hosts. The simulated hypervisor, the agents and the checker listen.
@@ -200,6 +209,14 @@ class World {
   /// False if QEMU would not get the VM's huge pages on this host.
   bool has_huge_pages_for(std::size_t host, std::size_t vm) const;
 
+  /// True if a VM of the scenario has them.
+  bool has_local_disks() const { return has_local_disks_; }
+  LocalDisk& disk_on(std::size_t host, std::size_t vm) { return hosts_[host].disks[vm]; }
+  /// False if the host lacks the VM's local disks, or if libvirt's hook would refuse the start.
+  bool has_disks_for(std::size_t host, std::size_t vm) const;
+  /// The VMs that have run on local disks which lacked some of their writes, since the last call.
+  std::vector<std::size_t> take_lost_writes() { return std::exchange(lost_writes_, {}); }
+
   // What Linux does for an agent.
   void swap_out(std::size_t host, std::size_t vm, Kib amount);
   void swap_in(std::size_t host, std::size_t vm, Kib amount);
@@ -213,6 +230,9 @@ class World {
   void pause_for_memory(std::size_t host, std::size_t vm, bool paused);
   /// The mark of an agent's pause migrates with the VM.
   void copy_pause_mark(std::size_t vm, std::size_t source, std::size_t target);
+  void set_pause_mark(std::size_t vm, std::size_t source, std::size_t target) {
+    find_domain(target, vm)->paused_on = source;
+  }
   void appear(std::size_t host, std::size_t vm, actors::ports::DomainState state);
   /// Starts the VM on this host. A VM that was lost runs again.
   void begin(std::size_t host, std::size_t vm);
@@ -277,6 +297,7 @@ class World {
   void read_from_swap(std::size_t host);
   void churn();
 
+  void write_to_disks(std::size_t host, std::size_t vm);
   void forget_ends(std::size_t host);
   void set_power(std::size_t host, HostPower power);
   void set_power_after(Duration delay, std::size_t host, HostPower power);
@@ -288,11 +309,13 @@ class World {
   const bool oom_killer_;
   const Kib qemu_memory_, own_memory_;
   std::set<std::size_t> restless_;  ///< VMs whose memory may change in the next second
-  bool churns_ = false;             ///< the timer of churn() runs
+  bool has_local_disks_ = false;
+  bool churns_ = false;  ///< the timer of churn() runs
   std::vector<Host> hosts_;
   std::vector<Vm> vms_;
   Totals totals_;
   std::map<HostId, std::size_t> host_at_;
+  std::vector<std::size_t> lost_writes_;
   std::vector<WorldListener*> listeners_;
   std::int64_t runs_ = 0;  ///< domains that have begun
 };

@@ -66,6 +66,19 @@ std::string for_libvirt(unsigned long version, const std::string& xml) {
   return version < kReadsAll ? without(kAdded, xml) : xml;
 }
 
+std::string with_metadata(const std::string& xml, const MetadataElement& element) {
+  pugi::xml_document document;
+  document.load_buffer(xml.data(), xml.size(), pugi::parse_default | pugi::parse_ws_pcdata);
+  pugi::xml_node domain = document.child("domain"), all = domain.child("metadata");
+  if (!all) all = domain.append_child("metadata");
+  const std::string name = element.prefix + ':' + element.name;
+  all.remove_child(name.c_str());
+  pugi::xml_node added = all.append_child(name.c_str());
+  added.append_attribute(("xmlns:" + element.prefix).c_str()) = element.uri.c_str();
+  added.text() = element.text.c_str();
+  return text_of(domain);
+}
+
 std::optional<std::string> metadata_in(const std::string& xml, const std::string& uri) {
   pugi::xml_document document;
   document.load_buffer(xml.data(), xml.size());

@@ -18,6 +18,11 @@ std::optional<std::string> with_appended_logs(const std::string& xml);
 /// A domain or snapshot without what a later libvirt has added by itself, and one of this version
 /// would refuse. The VM stays the same. 9.2.0 is 9'002'000.
 std::string for_libvirt(unsigned long version, const std::string& xml);
+/// The domain with `<prefix:name>text</prefix:name>` as its <metadata> in this namespace.
+struct MetadataElement {
+  std::string uri, prefix, name, text;
+};
+std::string with_metadata(const std::string& xml, const MetadataElement& element);
 /// The element of a domain's <metadata> in this namespace, without its prefix, as libvirt gives it.
 std::optional<std::string> metadata_in(const std::string& xml, const std::string& uri);
 

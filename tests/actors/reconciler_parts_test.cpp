@@ -36,7 +36,7 @@ TEST_CASE("reconciler: a target reports the address of another host: no resume g
   ports::HostInfo info = *life.seen().hosts.at(kTarget).actor.info();
   info.address = kOther.text;
   life.turn({input::InfoRead{kTarget, info}});
-  CHECK(call_of(life.seen(), life.record()->plan()).target_uri == "qemu+tls://s1/system");
+  CHECK(call_of(life.seen(), *life.record()).target_uri == "qemu+tls://s1/system");
 }
 
 TEST_CASE("reconciler: a second copy that was seen while it started is not called incomplete") {

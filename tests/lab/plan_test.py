@@ -45,7 +45,7 @@ class Plan(PoolTest):
         answer = self.plan_as_nobody("--watch", "2s")
         self.assertIn(self.lab("uri", "h3") + " is left out", answer["warnings"][0])
         self.assertEqual([(one["remedies"], one["more_asleep"]) for one in answer["obstacles"]],
-                         [(["shared_storage"], 1)])
+                         [(["shared_storage"], 1), (["local_disks"], 1)])
 
     def test_in_a_dry_run_a_host_leaves_with_its_vms(self):
         settings = {"hosts": self.lab.equal_hosts(awake=3), "dry_run": True}

@@ -52,6 +52,8 @@ class Plan(WithHosts):
         local = self.answer(*self.pool(**disks))
         self.assertEqual((sleepers(local), local["projection"]["most_saved_j"]), (0, 0))
         self.assertEqual(gains(local)[0], (["shared_storage"], 2))
+        self.assertIn((["local_disks"], 2), gains(local))
+        self.assertEqual(sleepers(self.answer(*self.pool(**disks), "--set", "migration.local_disks=true")), 2)
         self.assertEqual(len(local["fatal_losses"]), 4)
         self.assertEqual(sleepers(self.answer(*self.pool(**disks), "--shared", "/srv/vms/")), 2)
         typo = self.plan("--json", *self.pool(**disks), "--shared", "/srv/vm")

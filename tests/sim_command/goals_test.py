@@ -93,6 +93,13 @@ class Goals(unittest.TestCase):
         self.assertLessEqual(office("energy_j") / 3.6e6, 118)
         self.assertLessEqual(equal("worst_stall_pct"), 1)
 
+    @unittest.skipUnless(TRACES, "NEMURI_TRACES names no folder")
+    def test_local_disks_at_one_gbit(self):
+        week = self.week("business_jul", f"trace={TRACES}/business_jul/cpu.csv.gz", "vms.vm{n}.local_disks=600%",
+                         "conf.migration.local_disks=true", "link.bandwidth_mb_s=125")
+        self.assertLessEqual(week("energy_j") / 3.6e6, 132)
+        self.assertLessEqual(week("lost_cpu_s"), 2000)
+
     def test_reclaim_never_costs_a_home_lab_energy(self):
         for memory in ("24GiB", "32GiB", "64GiB"):
             with self.subTest(memory):

@@ -8,6 +8,7 @@
 #include "drivers/redis/wire.h"
 #include "tools/agent/autostart.h"
 #include "tools/agent/cpu_power.h"
+#include "tools/agent/disk_records.h"
 #include "tools/agent/hardware.h"
 #include "tools/agent/host_facts.h"
 #include "tools/agent/incoming.h"
@@ -79,6 +80,7 @@ Agent::Agent(reactor::Loop& loop, AgentSettings settings, const drivers::redis::
   info_.address = settings_.address;
   info_.migration_address = settings_.migration_address;
   info_.version = settings_.version;
+  info_.disks = read_disk_records();
   look_at_inventory();
   loop_.after(kInventoryIsLate, [this] {
     if (!watch_.known() && !awaits_libvirt_) look_at_inventory();  // its failure is logged
@@ -120,7 +122,8 @@ void Agent::have_inventory(const Result<Inventory>& inventory) {
   const bool other_vms = watch_.put(std::move(vms), inventory.value().is_complete);
   machine_ = inventory.value().machine;
   services_ = inventory.value().services;
-  volumes_ = inventory.value().volumes;
+  volumes_ = inventory.value().storage.volumes;
+  room_ = inventory.value().storage.room;
   const auto& pending = inventory.value().autostart;
   const bool other_starts = std::exchange(info_.autostart, pending) != pending;
   const bool other_uses = set_uses(inventory.value().uses);
@@ -149,6 +152,7 @@ actors::ports::HostFacts Agent::facts() const {
   facts.machine = machine_;
   facts.services = services_;
   if (!volumes_.empty()) facts.local_volumes = volumes_;
+  if (has_copier(settings_)) facts.copier = room_;
   facts.memory_layout = layout_;
   facts.swap = memory_.reclaim().space();
   if (!lost_mounts_.empty()) facts.lost_mounts = lost_mounts_;
@@ -191,6 +195,9 @@ void Agent::have_sample(HostSample sample) {
   if (!info_.uses.empty() && sample.seq % (kUsesEvery * watch_.stretch()) == 0) look_at_inventory();
   if (sample.seq % kMountsEvery == 1) look_at_mounts();
   if (sample.seq % actors::ports::kLayoutEvery == 0) look_at_nodes();
+  const auto is_open = [](const auto& record) { return !is_settled(record.state); };
+  if (std::ranges::any_of(*info_.disks, is_open) || sample.seq % actors::ports::kInfoEvery == 0)
+    look_at_disk_records();
   notice_foreign_sleep();
 }
 
@@ -199,6 +206,12 @@ void Agent::look_at_nodes() {
   if (!now || (layout_ && is_about_the_same(*now, *layout_))) return;
   layout_ = std::move(now);
   renew_info();
+}
+
+// A copier goes on when the agent restarts, so a record can also change without a report.
+void Agent::look_at_disk_records() {
+  const auto before = std::exchange(info_.disks, read_disk_records());
+  if (info_.disks != before && watch_.known()) renew_info();
 }
 
 void Agent::look_at_mounts() {
@@ -227,7 +240,7 @@ void Agent::put_info() {
 void Agent::heard(const ReceivedCommand& heard) {
   const auto epoch = validator_.epoch();
   const auto why_not = validator_.check(heard.command, heard.age);
-  if (!heard.command.memory)
+  if (!heard.command.memory && !heard.command.disks)
     drivers::log::info("command {}: {}", heard.id.text, actors::name_of(heard.command.kind));
   if (validator_.epoch() != epoch && watch_.known()) put_info();
   if (why_not)
@@ -252,6 +265,7 @@ void Agent::follow(const ReceivedCommand& heard) {
       return look_at_inventory();
     case CommandKind::judge_start: return;  // the hook reads it
     case CommandKind::plan_memory: return memory_.follow(*heard.command.memory);
+    case CommandKind::disks: return copiers_.follow(heard.id, *heard.command.disks);
     case CommandKind::identify: break;
   }
   if (watch_.known()) renew_info();
@@ -352,6 +366,9 @@ void Agent::look_for_residents(int look) {
     if (!residents.value().empty())
       return power(actors::agent::SleepChecked{look, actors::agent::Presence::in_use,
                                                residents.value().front()});
+    if (copiers_.is_busy())
+      return power(actors::agent::SleepChecked{look, actors::agent::Presence::unknown,
+                                               "its copier works on the disks of a VM"});
     if (!info_.facts || info_.facts->duties != other_duties(settings_))
       return power(actors::agent::SleepChecked{look, actors::agent::Presence::unknown,
                                                "its services for other machines have changed"});

@@ -15,6 +15,7 @@
 #include "tools/agent/agent_settings.h"
 #include "tools/agent/command_receiver.h"
 #include "tools/agent/controllers.h"
+#include "tools/agent/copiers.h"
 #include "tools/agent/dirty_meters.h"
 #include "tools/agent/huge_pages.h"
 #include "tools/agent/inventory.h"
@@ -53,6 +54,7 @@ class Agent {
   void have_sample(actors::ports::HostSample sample);
   void look_at_mounts();
   void look_at_nodes();
+  void look_at_disk_records();
   void notice_foreign_sleep();
 
   void heard(const ReceivedCommand& heard);
@@ -84,6 +86,7 @@ class Agent {
   actors::ports::HostInfo info_;
   std::string machine_;
   std::vector<std::string> services_, volumes_;
+  actors::ports::DiskRoom room_;
   MountWatch mounts_{settings_};
   MountWatch::Lost lost_mounts_;
   bool commands_read_ = false, ending_ = false;
@@ -102,6 +105,10 @@ class Agent {
   std::optional<actors::ports::MemoryLayout> layout_;  ///< as last reported
   HugePages huge_pages_{loop_, settings_};
   PortCheck port_check_{loop_};
+  Copiers copiers_{loop_,
+                   settings_,
+                   {[this] { look_at_disk_records(); },
+                    [this](actors::ports::Reply answer) { reply(std::move(answer)); }}};
   Sleeper sleeper_;
   Outbox outbox_;
   Sampling sampling_;

@@ -42,6 +42,7 @@ struct AgentSettings {
   reactor::Duration exit_limit{1'000};     ///< time to write the last data before the exit
 
   std::string state_dir = "/var/lib/nemuri-agent";  ///< see tools/dist/hold-autostart
+  std::string copier_socket = "/run/nemuri-copier.sock";
   std::string proc = "/proc";
   std::string sys = "/sys";
   std::string boot_id_file = "/proc/sys/kernel/random/boot_id";

@@ -6,10 +6,12 @@
 #include <algorithm>
 #include <filesystem>
 #include <functional>
+#include <ranges>
 
 #include "actors/base/text.h"
 #include "drivers/xml/domain_resources.h"
 #include "drivers/xml/domain_xml.h"
+#include "tools/agent/disk_records.h"
 #include "tools/agent/mounts.h"
 #include "tools/base/wall_clock.h"
 
@@ -87,6 +89,21 @@ bool blocks(const ResourceStatus& status) {
          (is_storage(status.resource.kind) && status.condition == Condition::missing);
 }
 
+std::optional<actors::ports::LocalDisks> local_disks_in(const std::vector<Probed>& probed) {
+  auto local = probed |
+               std::views::filter([](const Probed& one) { return is_local_disk(one.status); }) |
+               std::views::transform(&Probed::local);
+  if (local.empty()) return std::nullopt;
+  actors::Kib size;
+  for (const actors::ports::LocalDisks& one : local)
+    size += one.size;
+  return {{coarse(size), std::ranges::max(local, {}, &actors::ports::LocalDisks::size).folder}};
+}
+
+std::vector<ResourceStatus> statuses_of(const std::vector<Probed>& probed) {
+  return probed | std::views::transform(&Probed::status) | std::ranges::to<std::vector>();
+}
+
 // libvirt writes this into the VM's status file. Its API reports it only as a translated text.
 constexpr std::string_view kTainted = "<taint flag='custom-monitor'/>";
 
@@ -151,10 +168,12 @@ std::optional<actors::ports::InventoryVm> Inspection::summary(const Definitions&
   std::set<std::string> backends;
   for (const Resource& resource : facts->resources)
     if (is_backend(resource.kind)) backends.insert(resource.id);
-  std::vector<ResourceStatus> probed = probe(vm, facts->needs.name, may_block, Content::unread);
-  Attachments attachments{.disks = exclusive_disks(vm.running, probed),
-                          .state_version = state_version(prober_, facts->state_files)};
-  for (ResourceStatus& status : probed) {
+  const std::vector<Probed> probed = probe(vm, facts->needs.name, may_block, Content::unread);
+  std::vector<ResourceStatus> statuses = statuses_of(probed);
+  Attachments attachments{.disks = exclusive_disks(vm.running, statuses),
+                          .state_version = state_version(prober_, facts->state_files),
+                          .local_disks = local_disks_in(probed)};
+  for (ResourceStatus& status : statuses) {
     if (!status.backend.empty()) backends.insert(status.backend);
     if (blocks(status) && attachments.blockers.size() < Attachments::kMax)
       attachments.blockers.push_back(std::move(status));
@@ -170,8 +189,8 @@ actors::ports::ProbeResult Inspection::all_of(const Definitions& vm) {
   const auto facts = drivers::xml::read_domain(vm.running);
   if (!facts) return {.unmovable = "its definition cannot be read"};
   return {
-      .resources = probe(
-          vm, facts->requirements.name, [](const Resource&) { return true; }, Content::checksum),
+      .resources = statuses_of(probe(
+          vm, facts->requirements.name, [](const Resource&) { return true; }, Content::checksum)),
       .unmovable = why_unmovable(vm, facts->requirements.name)};
 }
 
@@ -185,8 +204,8 @@ std::optional<std::string> Inspection::why_unmovable(const Definitions& vm,
 }
 
 // Ignores a resource of the next start if this host lacks it, too.
-std::vector<ResourceStatus> Inspection::probe(const Definitions& vm, const std::string& name,
-                                              bool (*wanted)(const Resource&), Content content) {
+std::vector<Probed> Inspection::probe(const Definitions& vm, const std::string& name,
+                                      bool (*wanted)(const Resource&), Content content) {
   std::vector<Resource> in_use = drivers::xml::read_resources(vm.running);
   // A running VM also shows the address from qemu.conf, for which the target uses its own.
   std::erase_if(
@@ -202,7 +221,7 @@ std::vector<ResourceStatus> Inspection::probe(const Definitions& vm, const std::
   std::vector<Probed> probed = prober_.probe(libvirt_, all, content);
   const QemuProcess qemu{prober_.settings(), name};  // now the kernel knows which files are gone
   const std::vector<Resource> images = drivers::xml::read_images(vm.running);
-  std::vector<ResourceStatus> out;
+  std::vector<Probed> out;
   for (Probed& one : probed) {
     const Resource& resource = one.status.resource;
     Condition& condition = one.status.condition;
@@ -213,7 +232,7 @@ std::vector<ResourceStatus> Inspection::probe(const Definitions& vm, const std::
     if (one.installed > qemu.began) condition = Condition::replaced;
     if (std::ranges::binary_search(images, resource) && qemu.has_lost(one))
       condition = Condition::deleted;
-    out.push_back(std::move(one.status));
+    out.push_back(std::move(one));
   }
   return out;
 }

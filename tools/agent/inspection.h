@@ -33,8 +33,8 @@ class Inspection {
 
  private:
   std::optional<std::string> why_unmovable(const Definitions& vm, const std::string& name);
-  std::vector<ResourceStatus> probe(const Definitions& vm, const std::string& name,
-                                    bool (*wanted)(const Resource&), Content content);
+  std::vector<Probed> probe(const Definitions& vm, const std::string& name,
+                            bool (*wanted)(const Resource&), Content content);
 
   Prober& prober_;
   virConnectPtr libvirt_;

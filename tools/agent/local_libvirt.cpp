@@ -9,9 +9,9 @@
 #include "drivers/job_lock.h"
 #include "drivers/libvirt_objects.h"
 #include "drivers/xml/capabilities_xml.h"
+#include "drivers/xml/disks_xml.h"
 #include "tools/agent/autostart.h"
 #include "tools/agent/inspection.h"
-#include "tools/agent/local_volumes.h"
 #include "tools/agent/processes.h"
 
 namespace tools::agent {
@@ -70,7 +70,8 @@ Result<Definitions> definitions_of(virDomainPtr domain) {
   if (drivers::job_lock::definition_would_wait(domain))
     return Error{Errc::busy, "libvirt is busy with the VM, or its QEMU hangs"};
   const auto read = [&](unsigned flags) {
-    return drivers::take_text(virDomainGetXMLDesc(domain, flags)).value_or("");
+    return drivers::xml::without_overlays(
+        drivers::take_text(virDomainGetXMLDesc(domain, flags)).value_or(""));
   };
   return Definitions{read(0), read(VIR_DOMAIN_XML_INACTIVE)};
 }
@@ -204,7 +205,7 @@ Result<Inventory> LocalLibvirt::read_inventory(virConnectPtr connection) {
     return !std::ranges::binary_search(out.vms, kept.first, {}, &InventoryVm::vm);
   });
   out.services = other_services(prober_.settings());
-  out.volumes = local_volumes(prober_);
+  out.storage = local_storage(prober_);
   return out;
 }
 

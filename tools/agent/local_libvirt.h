@@ -17,6 +17,7 @@
 #include "reactor/loop.h"
 #include "reactor/thread_pool.h"
 #include "tools/agent/inventory.h"
+#include "tools/agent/local_volumes.h"
 #include "tools/agent/prober.h"
 #include "tools/agent/shared_connection.h"
 #include "tools/agent/uses.h"
@@ -30,7 +31,7 @@ struct Inventory {
   std::vector<actors::VmId> autostart;  ///< see pending_autostart()
   VmUses uses;
   std::vector<std::string> services;  ///< see other_services()
-  std::vector<std::string> volumes;   ///< see local_volumes()
+  LocalStorage storage;
   /// False: libvirt has not given the definition of a VM yet. Its entry has only name and size.
   bool is_complete = true;
 };

@@ -1,12 +1,17 @@
-// Lists the volumes that only this host has. The controller keeps the list while the host sleeps,
-// so that the pool's libvirt socket never tells a client that such a volume was deleted.
+// Looks at libvirt's storage pools on this host's own disks.
 #pragma once
 
+#include "actors/ports/disks.h"
 #include "tools/agent/prober.h"
 
 namespace tools::agent {
 
-/// See HostFacts::local_volumes. Blocks, but not on a hung mount.
-std::vector<std::string> local_volumes(Prober& prober);
+struct LocalStorage {
+  std::vector<std::string> volumes;  ///< for HostFacts::local_volumes
+  actors::ports::DiskRoom room;
+};
+
+/// Blocks, but not on a mount that hangs.
+LocalStorage local_storage(Prober& prober);
 
 }  // namespace tools::agent

@@ -129,6 +129,7 @@ Probed probe_block_device(const AgentSettings& settings, dev_t device, bool writ
   Probed out = found(stack.local_disks > 0 ? Condition::local_device : Condition::ok);
   out.status.identity = fmt::format("{}", fmt::join(stack.ids, " "));
   if (stack.local_disks == 0) out.status.backend = out.status.identity;
+  out.local.size = {read_number(folder + "/size").value_or(0) / 2};  // sectors
   return out;
 }
 

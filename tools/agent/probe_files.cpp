@@ -224,8 +224,12 @@ Probed probe_file(const AgentSettings& settings, const Resource& file) {
     return out;
   }
   if (error != 0) return from_errno(error);
-  if (file.writable || state.st_size > kLargestCopy)
-    return found(is_exported(settings, path) ? Condition::exported_file : Condition::local_file);
+  if (file.writable || state.st_size > kLargestCopy) {
+    Probed out =
+        found(is_exported(settings, path) ? Condition::exported_file : Condition::local_file);
+    out.local = {{state.st_blocks / 2}, std::filesystem::path{file.id}.parent_path()};
+    return out;
+  }
   // Not ctime: libvirt changes a file's owner at each start of a VM.
   const std::string version =
       fmt::format("{} {} {} {}.{}", state.st_dev, state.st_ino, state.st_size, state.st_mtim.tv_sec,

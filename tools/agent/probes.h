@@ -30,6 +30,8 @@ struct Probed {
   bool needed_new_connection = false;  ///< the given one has lost one of libvirt's daemons
   reactor::Duration installed{};       ///< for firmware: when its newest file came, since 1970
   std::vector<std::string> names{};    ///< for a folder: what is in it
+  std::optional<actors::Kib> room{};   ///< for a folder: as in actors::ports::DiskRoom
+  actors::ports::LocalDisks local{};   ///< for a local file or device
   bool is_gone = false;                ///< the server has lost the file that this host has cached
 };
 

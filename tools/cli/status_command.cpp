@@ -36,6 +36,11 @@ std::string time_of(std::optional<reactor::Duration> time) {
   return time ? age_text(*time) : "-";
 }
 
+std::string progress_of(const api::MigrationStatus& migration) {
+  if (migration.disks) return ", " + actors::to_text(*migration.disks);
+  return migration.precopy ? ", " + actors::to_text(*migration.precopy) : "";
+}
+
 std::string gib_on(const api::HostStatus& host, actors::Kib memory) {
   constexpr std::int64_t kGib = 1 << 20;
   if (host.memory_limit == actors::Kib{}) return "-";
@@ -126,11 +131,12 @@ class StatusPrinter {
     VmList vms{std::move(status.vms), std::move(status.shut_off)};
     wide_ ? print(vms) : notable_vms(std::move(vms));
     inhibitors(std::move(status.inhibitors));
+    old_copies(status.old_copies);
     for (const api::MigrationStatus& one : status.migrations)
       paragraph(fmt::format("\nmigration {} of {}: {} -> {} (mode {}), {}{}{}: {}", one.id,
                             actors::as_name(one.vm), one.source.text, one.target.text, one.mode,
                             one.phase, one.age ? ", began " + age_text(*one.age) + " ago" : "",
-                            one.precopy ? ", " + actors::to_text(*one.precopy) : "", one.last));
+                            progress_of(one), one.last));
     if (status.repair)
       paragraph("\nA recovery, or the move of a VM that is shut off, is at work: " +
                 *status.repair);
@@ -248,6 +254,20 @@ class StatusPrinter {
   }
 
   // The strongest come first, because the table may be cut.
+  void old_copies(const std::vector<api::OldCopyStatus>& all) const {
+    constexpr double kKibOfGib = 1 << 20;
+    if (all.empty()) return;
+    const std::size_t shown = wide_ ? all.size() : std::min(all.size(), kMaxVmRows);
+    TextTable rows{{"OLD COPY OF", "HOST", ">DISKS GiB", "AGE"}};
+    for (const api::OldCopyStatus& one : std::span{all}.first(shown))
+      rows.push_back({actors::as_name(one.name), one.host.text,
+                      fmt::format("{:.1f}", static_cast<double>(one.size.count) / kKibOfGib),
+                      age_text(one.age)});
+    std::puts("");
+    table(rows);
+    if (shown < all.size()) fmt::print("and {} more; --wide shows all\n", all.size() - shown);
+  }
+
   void inhibitors(std::vector<api::InhibitorStatus> all) const {
     if (all.empty()) return;
     std::ranges::stable_sort(all, std::ranges::greater{}, &api::InhibitorStatus::what);

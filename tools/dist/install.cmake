@@ -36,7 +36,7 @@ install(PROGRAMS ${DIST}/open-ports DESTINATION libexec/nemuri RENAME open-contr
 install(FILES README.md conf.yaml DESTINATION share/doc/nemuri COMPONENT nemuri)
 install(DIRECTORY docs DESTINATION share/doc/nemuri COMPONENT nemuri)
 
-foreach(unit autostart.service firewall.service ports.service renew.service renew.timer)
+foreach(unit autostart.service copier.socket copier@.service firewall.service ports.service renew.service renew.timer)
   install_unit(nemuri-agent nemuri-${unit} nemuri-${unit})
 endforeach()
 install(PROGRAMS ${DIST}/setup-host ${DIST}/hold-autostart ${DIST}/qemu-hook ${DIST}/open-ports

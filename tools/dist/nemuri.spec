@@ -43,7 +43,7 @@ systemctl daemon-reload || true
 %preun agent
 if [ "$1" = 0 ]; then
   /usr/libexec/nemuri/setup-host leave
-  systemctl disable --now nemuri-agent nemuri-autostart nemuri-firewall nemuri-renew.timer || true
+  systemctl disable --now nemuri-agent nemuri-autostart nemuri-copier.socket nemuri-firewall nemuri-renew.timer || true
 fi
 
 %postun agent

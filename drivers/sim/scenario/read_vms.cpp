@@ -23,6 +23,7 @@ struct VmEntry {
   LoadPlan load;
   bool has_huge_pages = false;
   std::int64_t numa_node = -1;  ///< -1: any
+  std::int64_t local_disks_pct = 0;
 };
 
 std::optional<actors::ports::Binding> binding_of(const VmEntry& vms, actors::Kib memory) {
@@ -83,6 +84,7 @@ void add_all(Reading& in, const YAML::Node& node, const std::string& label, cons
     give_load(vms.load, static_cast<std::size_t>(n), vm);
     vm.binding = binding_of(vms, vm.memory);
     vm.pins_memory = vms.has_huge_pages;
+    vm.local_disks = vm.memory * vms.local_disks_pct / 100;
     if (const auto& rows = vms.load.rows;
         !rows.empty() && vm.needs.empty() && !in.activity.rows.empty()) {
       const TraceRow& row = *rows[static_cast<std::size_t>(n) % rows.size()];
@@ -146,6 +148,7 @@ void read_vm(Reading& in, const YAML::Node& node, const std::string& label) {
       {"working_set", Number{&vm.working_set_pct, Measure::percent, 1, 100}},
       {"fill_mb_s", Number{&fill_mb_s, Measure::count, 1, kMaxMegabytes}},
       {"churn", Number{&vm.churn_pct, Measure::percent, 0, 1'000}},
+      {"local_disks", Number{&vms.local_disks_pct, Measure::percent, 0, 100'000}},
       {"cpu", config::choice_of(vm.cpu)},
       {"huge_pages", config::Flag{&vms.has_huge_pages}},
       {"numa_node", Number{&vms.numa_node, Measure::count, 0, kMaxNumaNodes - 1}},

@@ -110,6 +110,9 @@ YAML::Node vm_node(const VmModel& vm) {
   if (!vm.labels.empty()) out["labels"] = vm.labels;
   if (vm.binding && vm.binding->huge_pages() > actors::Kib{}) out["huge_pages"] = true;
   if (vm.dirty_bytes >= kBytesOfMegabyte) out["dirty_mb_s"] = vm.dirty_bytes / kBytesOfMegabyte;
+  if (vm.local_disks > actors::Kib{})
+    out["local_disks"] = fmt::format(
+        "{}%", std::clamp<std::int64_t>(vm.local_disks.count * 100 / vm.memory.count, 1, 100'000));
   for (const NeedStep& step : vm.needs) {
     YAML::Node item;
     item["at"] = time_text(step.at);

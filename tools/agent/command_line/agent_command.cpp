@@ -16,6 +16,7 @@
 #include "drivers/xml/edits.h"
 #include "tools/agent/agent.h"
 #include "tools/agent/command_line/options.h"
+#include "tools/agent/copier/copier.h"
 #include "tools/agent/membership.h"
 #include "tools/agent/start_check.h"
 #include "tools/base/command.h"
@@ -41,6 +42,7 @@ struct Options {
   AgentSettings settings;
   std::string config, capacity_cores, suspend_command;
   bool join = false, renew = false, leave = false, check_start = false, append_logs = false;
+  bool copier = false;
 };
 
 /// "0.8" -> 800. None: the text is not a number from 0.001 to 10000 with at most three decimals.
@@ -146,6 +148,9 @@ void add_options(CLI::App& app, Options& options) {
                "For libvirt's hook: read an arriving VM's XML, and print it so that the VM appends "
                "to its log files; print nothing if it does that already")
       ->configurable(false);
+  app.add_flag("--copier", options.copier,
+               "For nemuri-copier.socket: follow one order about a VM's local disks")
+      ->configurable(false);
   app.allow_config_extras(CLI::config_extras_mode::error);
   app.footer(kFooter);
 }
@@ -202,6 +207,10 @@ void add_agent(CLI::App& app, int& exit_code) {
     if (const std::string path = std::exchange(options->config, ""); !path.empty())
       return read_options(agent, path);
     if (options->append_logs) return append_logs();
+    if (options->copier) {
+      exit_code = copier::run_copier(options->settings);
+      return;
+    }
     if (options->join || options->leave) {
       exit_code = options->join ? join() : exit_code_of(leave_pool());
       return;

@@ -71,7 +71,8 @@ Row row_of(const PoolSeen& pool, const actors::Settings& settings, const actors:
             .mode = rules.mode_of(vm.vm, vm.labels, usual_mode(settings, source.info)),
             .allowed = rules.allowed_for(vm.vm),
             .by_manager = settings.manager.has_value(),
-            .wants_tls = settings.migration.tls};
+            .wants_tls = settings.migration.tls,
+            .may_copy_disks = settings.migration.local_disks};
   move.source.probe = source.probed_vms.contains(vm.vm) ? &source.probed_vms.at(vm.vm) : nullptr;
   Row row{vm.name, vm.vm, source.host, {}};
   for (const HostSeen& target : pool.hosts)

@@ -75,6 +75,10 @@ RemedyWords words_for(const PlanSource& source, Remedy remedy,
       return {
           "putting the disks of " + vms + " on shared storage",
           source.has_joined ? "" : "If they are shared already, say so with `--shared FOLDER`."};
+    case Remedy::local_disks:
+      return {"letting nemuri move " + vms + " with their local disks",
+              "Set `migration.local_disks: true`. The first moves copy all data, which may take "
+              "hours."};
     case Remedy::bridged_network:
       return {"giving " + vms + " a network that is bridged to the LAN",
               "A rule with `allow` lets a VM move with its present network."};

@@ -8,6 +8,7 @@
 #include "actors/messages/effect.h"
 #include "drivers/config/text_rules.h"
 #include "drivers/net/libvirt_uri.h"
+#include "drivers/sim/scenario.h"
 #include "tools/cli/plan/shared_disks.h"
 
 namespace tools::cli {
@@ -70,7 +71,8 @@ class SurveyPlayer {
   }
 
   // What an agent would report as keeping the VM on its host.
-  ports::Attachments attachments_of(const WatchedHost& host, const actors::VmId& vm) {
+  ports::Attachments attachments_of(const WatchedHost& host, const drivers::libvirt::SeenVm& seen) {
+    const actors::VmId& vm = seen.id;
     ports::Attachments out;
     if (!host.resources.contains(vm)) return out;
     for (const ports::Resource& resource : host.resources.at(vm)) {
@@ -83,7 +85,9 @@ class SurveyPlayer {
       const bool is_shared = disks_.is_shared(host, *path);
       ++(is_shared ? out_.shared_folders
                    : out_.local_folders)[std::filesystem::path{*path}.parent_path()];
-      if (!is_shared) out.blockers.push_back({resource, ports::Condition::local_file});
+      if (is_shared) continue;
+      out.blockers.push_back({resource, ports::Condition::local_file});
+      out.local_disks = {seen.memory * drivers::sim::kUsualDisksOfMemory};
     }
     return out;
   }
@@ -102,11 +106,12 @@ class SurveyPlayer {
     ports::HostFacts& facts = out.facts.emplace();
     facts.userfaultfd = ports::Userfaultfd::everybody;
     facts.can_suspend = false;
+    facts.copier.emplace();
     facts.memory_layout = seen.layout;
     if (!seen.cpu_kind.empty()) facts.cpu_kind = seen.cpu_kind;
     for (const drivers::libvirt::SeenVm& vm : host.vms)
       out.vms.push_back(
-          {vm.id, vm.name, vm.vcpus, vm.memory, std::nullopt, attachments_of(host, vm.id)});
+          {vm.id, vm.name, vm.vcpus, vm.memory, std::nullopt, attachments_of(host, vm)});
     return out;
   }
 

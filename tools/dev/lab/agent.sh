@@ -29,6 +29,7 @@ start_agent_once() {
   local host=$1 log
   [ -x "$NEMURI" ] || die "there is no $NEMURI (build it, or set NEMURI)"
   agent_pid "$host" >/dev/null && return 0
+  start_copier "$host" || return 1
   log=$(home_of "$host")/log/agent.log
   rm -f "$(home_of "$host")/run/nemuri/agent.pid"
   agent_in_host "$host" "${2:-$host}" </dev/null >>"$log" 2>&1 7>&- 8>&- &
@@ -54,5 +55,5 @@ agent_in_host() {
   # shellcheck disable=SC2016
   printf '#!/bin/bash\nexec %s"${!#}"\n' "$(printf '%q ' "${agent[@]}")" | install -m 755 /dev/stdin "$home/run/bin/nemuri-agent"
   # shellcheck disable=SC2016 # $$, $0 and $@ are for the shell inside
-  in_host "$host" env "PATH=/run/bin:$PATH" setsid sh -c 'echo $$ >/run/nemuri/agent.pid; exec "$0" "$@"' "${agent[@]}"
+  in_host "$host" env "PATH=/run/bin:$PATH" "NEMURI_ROOT=$HOST_ROOT" setsid sh -c 'echo $$ >/run/nemuri/agent.pid; exec "$0" "$@"' "${agent[@]}"
 }

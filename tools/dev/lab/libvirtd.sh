@@ -14,7 +14,8 @@ libvirtd_answers() { VIRSH_LIMIT=5 virsh_in "$1" version >/dev/null 2>&1; }
 start_libvirtd() {
   local log
   log=$(home_of "$1")/log/libvirtd.out
-  install -D "$REPO/tools/dist/qemu-hook" "$(home_of "$1")/etc/hooks/qemu.d/nemuri"
+  sed "s|/var/lib/nemuri-copier|$HOST_ROOT&|" "$REPO/tools/dist/qemu-hook" |
+    install -D /dev/stdin "$(home_of "$1")/etc/hooks/qemu.d/nemuri"
   in_host "$1" env PATH=/run/bin:/usr/sbin:/usr/bin:/sbin:/bin \
     libvirtd --listen -d -p /run/libvirtd.pid >>"$log" 2>&1 </dev/null && return 0
   tail -n 5 "$log" >&2

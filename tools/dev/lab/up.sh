@@ -2,7 +2,7 @@
 # shellcheck shell=bash
 
 lab_up() {
-  local count=${1:-} capacities=1 memory='' storage='' with_cloud='' no_s3='' qemu_10=''
+  local count=${1:-} capacities=1 memory='' storage='' with_cloud='' no_s3='' qemu_10='' local_disks=''
   [[ "$count" =~ ^[1-9][0-9]?$ ]] || bad_usage
   [ "$count" -le "$MOST_HOSTS" ] || die "at most $MOST_HOSTS hosts"
   shift
@@ -14,6 +14,7 @@ lab_up() {
       ?\ --cloud) storage=1 with_cloud=1; shift; continue ;;
       ?\ --no-s3) no_s3=1; shift; continue ;;
       ?\ --qemu-10) qemu_10=1; shift; continue ;;
+      ?\ --local-disks) local_disks=1; shift; continue ;;
       *) bad_usage ;;
     esac
     shift 2
@@ -33,6 +34,7 @@ lab_up() {
   end_hosts && remove_folder # of a lab whose bridge alone is gone, as after a reboot
   make_folder "$count" "$capacities" "$memory" || exit 1
   [ -z "$no_s3" ] || : >"$LAB/no-s3"
+  [ -z "$local_disks" ] || make_authority || exit 1
   [ -z "$qemu_10" ] || use_qemu_10 || exit 1
   [ -z "$storage" ] || { make_home storage 1 '' && start_storage; } || exit 1
   [ -z "$with_cloud" ] || { make_cloud && start_cloud; } || exit 1

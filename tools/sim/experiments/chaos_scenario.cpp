@@ -363,6 +363,31 @@ void use_swap(Random random, bool has_faults, Scenario& out) {
   }
 }
 
+// The disks are small, so that a seed has several moves. Nobody moves such a VM by hand, because
+// libvirt would need its own copy of the disks for that.
+void use_local_disks(Random random, bool has_faults, Scenario& out) {
+  out.settings.migration.local_disks = true;
+  for (VmModel& vm : out.vms) {
+    if (random.chance(300)) continue;
+    vm.local_disks = {random.between(50, 1'500) * kKibPerMib};
+    vm.dirty_bytes = std::min(vm.dirty_bytes, kMaxDirty);
+  }
+  std::erase_if(out.deeds, [&](const ManualAction& deed) {
+    return needs_host(deed.kind) && out.vms[deed.vm].local_disks > actors::Kib{};
+  });
+  for (const HostModel& host : out.hosts)
+    for (const FaultKind kind :
+         {FaultKind::copier_killed, FaultKind::disk_full, FaultKind::answer_lost}) {
+      const Duration at = ms(random, 0, kCalm.count() - 1);
+      const auto is_same = [&](const Fault& other) {
+        return other.kind == kind && other.host == host.plan.name;
+      };
+      if (random.chance(300) && has_faults && std::ranges::none_of(out.faults, is_same))
+        out.faults.push_back(
+            {kind, host.plan.name, at, std::min(at + ms(random, 100, 40'000), kCalm)});
+    }
+}
+
 // Office hours begin and end while the faults last. Some pools have a minimum at all times.
 void add_schedule(Random random, Scenario& out) {
   const Duration from = out.wall % std::chrono::days{1} + ms(random, 0, kCalm.count() / 2);
@@ -402,6 +427,8 @@ Scenario chaos_scenario(ChaosSeed seed) {
   else if (hosts_fail)
     fail_hosts(random.branch(16), out);
   if (out.settings.reclaim) use_swap(random.branch(11), seed.rate > 0, out);
+  if (random.branch(21).chance(300) && !follows_paper(out.settings))
+    use_local_disks(random.branch(22), seed.rate > 0, out);
   if (seed.seed % 13 == 10 && seed.rate > 0) upgrade_qemu(random.branch(13), out);
   if (seed.seed % 8 == 7) mark_for_autostart(out);
   if (seed.seed % 16 == 15 && seed.rate > 0) cut_power(random.branch(10), out);

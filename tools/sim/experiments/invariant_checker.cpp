@@ -232,6 +232,8 @@ void InvariantChecker::check(const actors::Reconciler& reconciler) {
     check_host(host);
   for (const std::size_t vm : vms_changed_)
     check_vm(vm);
+  for (const std::size_t vm : models_.world().take_lost_writes())
+    broke("runs on disks that lack its writes", models_.world().vms()[vm].model.name);
   note_repair(reconciler.pool().repair);
   hear_of_stops();
   if (settings_.power.on_failure == actors::OnFailure::fence) fences_.look();

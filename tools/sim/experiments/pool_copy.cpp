@@ -7,6 +7,7 @@
 #include "actors/base/json_text.h"
 #include "actors/pool/blockers.h"
 #include "actors/pool/inhibited.h"
+#include "actors/pool/local_disks.h"
 #include "actors/pool/memory.h"
 
 namespace experiments {
@@ -167,6 +168,8 @@ drivers::sim::VmModel copy_of_vm(const actors::Pool& real, const actors::VmId& i
   out.pins_memory = !why_not_reclaimed(real, id).empty();
   out.needs = {{.need = need_in_copy(real, id)}};
   out.binding = vm.binding();
+  if (const auto& disks = vm.attachments.local_disks; disks && copies_disks(real, id))
+    out.local_disks = plausible(disks->size.count);
   if (vm.requirements) out.labels = vm.requirements->labels;
   return out;
 }

@@ -53,6 +53,7 @@ class Look {
     if (models_.migrator().migrating(vm)) wrong("under way", name);
     if (!can_be_started(vm)) wrong("defined nowhere", name);
     if (physical.model.has_snapshot) look_at_snapshots(physical);
+    if (physical.has_local_disks()) look_at_disks(vm);
     if (physical.runs_nowhere()) {
       if (found != known.end())
         wrong("runs nowhere, but " + std::string{name_of(found->second.actor.state())}, name);
@@ -65,6 +66,24 @@ class Look {
     if (actor.host() != *runs) wrong("thought to be on " + actor.host().text, name);
     if (!rests(actor.state()) && physical.wish == Wish::runs)
       wrong(std::string{name_of(actor.state())}, name);
+  }
+
+  // Rule 12 of design.md §8.
+  void look_at_disks(std::size_t vm) {
+    const Vm& physical = world_.vms()[vm];
+    std::int64_t real_names = 0;
+    for (const Host& host : world_.hosts()) {
+      if (!host.disks.contains(vm)) continue;
+      const LocalDisk& disk = host.disks.at(vm);
+      const std::string who = physical.model.name + " on " + host.model.plan.name.text;
+      if (!is_settled(disk.record.state))
+        wrong("its disks are " + std::string{actors::name_of(disk.record.state)}, who);
+      if (disk.has_real_name && disk.version != physical.disk_version)
+        wrong("its disks lack writes", who);
+      real_names += disk.has_real_name ? 1 : 0;
+    }
+    if (real_names != 1)
+      wrong(std::to_string(real_names) + " hosts have its disks", physical.model.name);
   }
 
   void look_at_snapshots(const Vm& vm) {

@@ -15,7 +15,8 @@ constexpr std::int64_t kNotableSavingPct = 2;
 std::vector<Tie> ties_lifted_by(Remedy remedy) {
   switch (remedy) {
     case Remedy::cpu_model: return {Tie::host_cpu, Tie::cpu_model};
-    case Remedy::shared_storage: return {Tie::local_disk};
+    case Remedy::shared_storage:
+    case Remedy::local_disks: return {Tie::local_disk};
     case Remedy::bridged_network: return {Tie::local_network};
     case Remedy::no_host_devices: return {Tie::device};
     case Remedy::same_software: return {Tie::software};
@@ -50,12 +51,22 @@ bool is_useful(const Picture& picture, Remedy remedy) {
     return std::ranges::any_of(settings.schedule,
                                [](const auto& one) { return one.min_hosts > 0; });
   if (remedy == Remedy::reclaim) return !settings.reclaim && may_reclaim(settings);
+  if (remedy == Remedy::local_disks && (settings.migration.local_disks || settings.manager))
+    return false;
   return !subjects_of(picture, remedy).empty();
+}
+
+void take_disks_along(Picture& picture) {
+  picture.scenario.settings.migration.local_disks = true;
+  for (auto [vm, barriers] : std::views::zip(picture.scenario.vms, picture.barriers))
+    if (std::ranges::contains(barriers, Tie::local_disk, &experiments::Barrier::tie))
+      vm.local_disks = vm.memory * sim::kUsualDisksOfMemory;
 }
 
 void apply_remedy(Picture& picture, Remedy remedy) {
   sim::Scenario& scenario = picture.scenario;
   actors::Settings& settings = scenario.settings;
+  if (remedy == Remedy::local_disks) take_disks_along(picture);
   for (const Tie tie : ties_lifted_by(remedy))
     lift(picture, tie);
   if (remedy == Remedy::no_rules) {

@@ -9,6 +9,7 @@ namespace planning {
 enum class Remedy {
   cpu_model,
   shared_storage,
+  local_disks,
   bridged_network,
   no_host_devices,
   same_software,
@@ -21,9 +22,9 @@ enum class Remedy {
 };
 constexpr auto names(Remedy) {
   using namespace std::string_view_literals;
-  return std::array{"cpu_model"sv,     "shared_storage"sv, "bridged_network"sv, "no_host_devices"sv,
-                    "same_software"sv, "no_exclusions"sv,  "no_rules"sv,        "no_spares"sv,
-                    "no_minimum"sv,    "all_may_sleep"sv,  "reclaim"sv};
+  return std::array{"cpu_model"sv,       "shared_storage"sv, "local_disks"sv,   "bridged_network"sv,
+                    "no_host_devices"sv, "same_software"sv,  "no_exclusions"sv, "no_rules"sv,
+                    "no_spares"sv,       "no_minimum"sv,     "all_may_sleep"sv, "reclaim"sv};
 }
 
 struct Gain {

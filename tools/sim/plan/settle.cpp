@@ -19,13 +19,16 @@ constexpr Duration kLongestRun = 6h;
 // A real pool needs up to a day to come to rest, and a day of 200 VMs costs ten seconds of CPU. So
 // the run leaves out the waits that only delay the result. The guests change their memory faster by
 // the same factor as the link gets faster, so that a precopy that would not end still does not.
+// Local disks shrink, but the planner still keeps CPU free for them.
 void speed_up(sim::Scenario& scenario) {
   constexpr std::int64_t kFastLinkBytes = 1'250'000'000;
   const std::int64_t factor = std::max<std::int64_t>(kFastLinkBytes / scenario.link.bytes_s, 1);
   scenario.link = {.bytes_s = scenario.link.bytes_s * factor};
   scenario.link.cpu_per_100mb_s /= factor;
-  for (sim::VmModel& vm : scenario.vms)
+  for (sim::VmModel& vm : scenario.vms) {
     vm.dirty_bytes *= factor;
+    vm.local_disks = std::min(vm.local_disks, actors::tuning::kSlowDisks + actors::ports::kMib);
+  }
 
   actors::Settings& settings = scenario.settings;
   settings.assumed_quiet = actors::tuning::kMaxHorizonBonus;
