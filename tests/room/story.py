@@ -52,6 +52,23 @@ def quick_start(words):
     return next(block for block in re.findall(r"```sh\n(.*?)```", section, re.S) if words in block)
 
 
+def join_pool(story, settings):
+    """Installs the packages, and leaves both hosts in a new pool, in a dry run."""
+    agent = "apt install ./build/packages/nemuri-agent.deb"
+    together(lambda: on("srv1", quick_start("apt install") + agent), lambda: on("srv2", agent))
+    on("srv1", "echo secret >bmc; nemuri init --bmc-user admin --bmc-password-file bmc")
+    on("srv1", "systemctl set-property nemuri CPUWeight=5000")  # or its Redis misses answers while libvirt works
+    on("srv1", "cd /etc/nemuri; cat >>conf.yaml; sed -i '/^redis:/a\\  lease: 30s' conf.yaml", input=settings)
+    on("srv1", "systemctl restart nemuri")
+    for host in HOSTS:  # emulation alone keeps their one core busy
+        on(host, "mkdir -p /etc/nemuri; echo 'capacity-cores = 8' >/etc/nemuri/agent.ini")
+    lines = on("srv1", "nemuri host add srv1 srv2")
+    joins = {host: re.search(f".*# on {host}$", lines, re.M)[0] for host in HOSTS}
+    together(*(lambda host=host: on(host, "sh", input=joins[host]) for host in HOSTS))
+    for host in HOSTS:
+        story.said(actor="host", name=host, to="awake")
+
+
 def make_packages(folder):
     if "VERSION_CODENAME=bookworm" in pathlib.Path("/etc/os-release").read_text(encoding="utf-8"):
         return run(f"{REPO}/tools/package", folder, limit=None)

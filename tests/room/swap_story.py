@@ -3,7 +3,7 @@ import os
 import pathlib
 import re
 
-from story import HOSTS, REPO, on, quick_start, soon, together
+from story import HOSTS, REPO, join_pool, on, soon, together
 
 # The machines are emulated, and about twenty times slower than real ones.
 SETTINGS = """
@@ -34,19 +34,7 @@ class SwapIsSetUp:
         super().setUpClass()
 
     def test_1_the_hosts_join(self):
-        agent = "apt install ./build/packages/nemuri-agent.deb"
-        together(lambda: on("srv1", quick_start("apt install") + agent), lambda: on("srv2", agent))
-        on("srv1", "echo secret >bmc; nemuri init --bmc-user admin --bmc-password-file bmc")
-        on("srv1", "systemctl set-property nemuri CPUWeight=5000")  # or its Redis misses answers while libvirt works
-        on("srv1", "cd /etc/nemuri; cat >>conf.yaml; sed -i '/^redis:/a\\  lease: 30s' conf.yaml", input=SETTINGS)
-        on("srv1", "systemctl restart nemuri")
-        for host in HOSTS:  # emulation alone keeps their one core busy
-            on(host, "mkdir -p /etc/nemuri; echo 'capacity-cores = 8' >/etc/nemuri/agent.ini")
-        lines = on("srv1", "nemuri host add srv1 srv2")
-        joins = {host: re.search(f".*# on {host}$", lines, re.M)[0] for host in HOSTS}
-        together(*(lambda host=host: on(host, "sh", input=joins[host]) for host in HOSTS))
-        for host in HOSTS:
-            self.said(actor="host", name=host, to="awake")
+        join_pool(self, SETTINGS)
 
     def test_2_the_commands_of_doctor_set_the_swap_up(self):
         report = doctor()

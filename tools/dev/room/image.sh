@@ -5,7 +5,7 @@ readonly SERVER_PACKAGES=(
   linux-image-amd64 systemd-sysv systemd-timesyncd libpam-systemd dbus udev apparmor polkitd
   ifupdown bridge-utils iproute2 iputils-ping netbase openssh-server procps
   libvirt-daemon-system libvirt-clients qemu-system-x86 qemu-utils virtinst ovmf swtpm swtpm-tools
-  dmidecode iptables ufw nfs-common nfs-kernel-server
+  dmidecode iptables lvm2 ufw nfs-common nfs-kernel-server
 )
 
 # image_for RELEASE PACKAGES: prints a folder with disk.raw, vmlinuz, initrd.img and root's ssh key.
