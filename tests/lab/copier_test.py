@@ -89,7 +89,7 @@ class Copier(LocalDisksTest):
         self.mirror("h1")
         self.assertIn("its target may still accept", self.copiers.attempt("thaw")["why"])
         self.copiers.must("withdraw", "thaw", is_target_out=True)
-        self.assertEqual(self.states("vm0"), {"h1": "shut off", "h2": ""})
+        self.assertEqual(self.states("vm0"), {"h1": "shut off"})
         self.assertEqual(self.copiers.attempt("accept")["outcome"], "refused")
         self.assertGreater(self.blocks_on_disk("h1")[1], confirmed + 20)
         self.assertEqual((self.definition("h1"), self.real_names("h2")), (definition, [BASE]))
@@ -125,8 +125,7 @@ class Copier(LocalDisksTest):
         self.lab.verify("vm0")
 
     def test_a_backup_bitmap_has_the_writes_of_moves_and_thaws(self):
-        others = [word for name in ("vdb", "vdc") for word in ("--diskspec", f"{name},checkpoint=no")]
-        self.virsh("h1", "checkpoint-create-as", "vm0", "night", *others)
+        self.virsh("h1", "checkpoint-create-as", "vm0", "night", "--diskspec", "vda,checkpoint=bitmap")
         self.virsh("h1", "checkpoint-delete", "vm0", "night", "--metadata")
         first = self.let_guest_write() + 1
         self.copiers.must("freeze")
@@ -135,8 +134,8 @@ class Copier(LocalDisksTest):
         self.move("h1", "h2")
         self.virsh("h2", "destroy", "vm0")
         extents = json.loads(self.lab(
-            "in", "h2", "sh", "-c", f"qemu-nbd --fork -r -B night -k /run/night {DISK} >/dev/null 2>&1; qemu-img map "
-            "--output json --image-opts driver=nbd,server.type=unix,server.path=/run/night,"
+            "in", "h2", "sh", "-c", f"qemu-nbd --fork -r -B night -k /run/night {DISK} >/run/log 2>&1 || cat /run/log; "
+            "qemu-img map --output json --image-opts driver=nbd,server.type=unix,server.path=/run/night,"
             "x-dirty-bitmap=qemu:dirty-bitmap:night"))
         dirty, = [extent for extent in extents if not extent["data"]]
         self.assertLessEqual(dirty["start"], first << 14)

@@ -58,7 +58,7 @@ class Disks(Story):
         self.runs_on("srv2")
 
     def test_2_it_moves_and_returns_with_its_checkpoint(self):
-        on("srv2", "virsh checkpoint-create-as vm1 night --diskspec vdb,checkpoint=no")
+        on("srv2", "virsh checkpoint-create-as vm1 night --diskspec vda,checkpoint=bitmap")
         for host in HOSTS:
             print(on("srv1", f"nemuri migrate vm1 {host}"))
             self.runs_on(host)
