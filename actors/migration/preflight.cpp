@@ -114,7 +114,8 @@ void resources(const Move& move, Report& report) {
   if (const ports::InventoryVm* vm = listed(move)) add(vm->unmovable, vm->attachments.blockers);
 }
 
-// The room is only known roughly, and the copier has the last word.
+// Refuses a target that clearly lacks the space for the VM's local disks. Its agent reports only a
+// rounded figure, so its copier checks again before it writes.
 void room_for_disks(const Move& move, const ports::DiskRoom& room, Report& report) {
   const ports::InventoryVm* vm = listed(move);
   if (!vm || !vm->attachments.local_disks) return;

@@ -44,7 +44,8 @@ CopyWorth worth_of_copies(const Pool& pool, const VmId& vm);
 /// The oldest copy on the host that may go to make room for this VM. Null: there is none.
 const ports::DiskRecord* copy_to_give_up(const Pool& pool, const Host& host, const VmId& for_vm);
 
-/// Completes the order, and addresses it to `host`. `order.peer` is the other host of the move.
+/// The command that gives this order to the copier of `host`. For a copy, it adds the addresses
+/// and the limit of the rate. `order.peer` must name the other host of the move.
 effect::SendCommand disk_command(const Pool& pool, std::int64_t epoch, const HostId& host,
                                  ports::DiskOrder order);
 /// The same for the current order of a copy.

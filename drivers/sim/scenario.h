@@ -145,7 +145,8 @@ struct VmModel {
   actors::Kib local_disks{};  ///< the data on them; 0: its disk is on the shared storage
 };
 
-/// The median VM of Fedora's infrastructure has 16 GiB of memory and 97 GiB of disk.
+/// The size of local disks that nobody has measured, as a multiple of the VM's memory. The median
+/// VM of Fedora's infrastructure has 16 GiB of memory and 97 GiB of disk.
 inline constexpr std::int64_t kUsualDisksOfMemory = 6;
 
 /// What the guest keeps in RAM as long as Linux has a choice.

@@ -57,7 +57,8 @@ struct DiskOverlay {
 std::string snapshot_with(const std::vector<DiskOverlay>& overlays,
                           const std::vector<DomainDisk>& disks);
 
-/// The domain as it was before nemuri's overlays. It changes only disks whose top layer is one.
+/// The domain's XML, in which each disk that writes to an overlay of nemuri names its own file
+/// again. All other disks stay as they are.
 std::string without_overlays(const std::string& xml);
 
 }  // namespace drivers::xml

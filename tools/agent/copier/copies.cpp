@@ -45,9 +45,11 @@ void keep_free(std::int64_t pct, Space space, const std::string& name) {
 void give_owner_and_mode(const reactor::Fd& copy, const DiskFile& file) {
   const passwd* user = getpwnam(file.user.c_str());
   const group* its_group = getgrnam(file.group.c_str());
-  check_call(fchown(copy.get(), user ? user->pw_uid : 0, its_group ? its_group->gr_gid : 0) == 0 &&
-                 fchmod(copy.get(), static_cast<mode_t>(file.mode) & ACCESSPERMS) == 0,
-             "cannot set the owner of", file.path);
+  const uid_t uid = user ? user->pw_uid : 0;
+  const gid_t gid = its_group ? its_group->gr_gid : 0;
+  check_call(fchown(copy.get(), uid, gid) == 0, "cannot set the owner of", file.path);
+  check_call(fchmod(copy.get(), static_cast<mode_t>(file.mode) & ACCESSPERMS) == 0,
+             "cannot set the mode of", file.path);
 }
 
 DiskFile describe_regular(const Path& path, const struct stat& state) {
